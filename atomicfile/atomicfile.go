@@ -1,5 +1,5 @@
-// Package atomicfile puts files in place all at once: whoever reads one, also after a crash, finds all of its former
-// content or all of the new one. The new content is written to disk in a temporary file beside it, which then takes its name.
+// Package atomicfile replaces files atomically: a reader sees either the complete old content or the complete new content, even after a
+// crash. Start with [Prepare], which writes and syncs a temporary file in the same directory, and [Pending.Replace], which renames it.
 package atomicfile
 
 import (
@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Files are where a temporary file and the one that it is for lie, such as an *os.Root.
+// Files is the file system that holds the temporary file and its target, such as an *os.Root.
 type Files interface {
 	OpenFile(name string, flag int, mode fs.FileMode) (*os.File, error)
 	Rename(from, to string) error
@@ -17,7 +17,7 @@ type Files interface {
 	Remove(name string) error
 }
 
-// Machine are the files of this machine, by their paths.
+// Machine implements [Files] with the functions of package os.
 type Machine struct{}
 
 var (
@@ -25,28 +25,28 @@ var (
 	_ Files = (*os.Root)(nil)
 )
 
-// OpenFile is os.OpenFile.
+// OpenFile calls os.OpenFile.
 func (Machine) OpenFile(name string, flag int, mode fs.FileMode) (*os.File, error) {
 	return os.OpenFile(name, flag, mode)
 }
 
-// Rename is os.Rename.
+// Rename calls os.Rename.
 func (Machine) Rename(from, to string) error { return os.Rename(from, to) }
 
-// Link is os.Link.
+// Link calls os.Link.
 func (Machine) Link(from, to string) error { return os.Link(from, to) }
 
-// Remove is os.Remove.
+// Remove calls os.Remove.
 func (Machine) Remove(name string) error { return os.Remove(name) }
 
-// Pending is new content that is on disk, in a temporary file.
+// Pending is a synced temporary file that has not been moved into place yet.
 type Pending struct {
 	files Files
 	name  string
 }
 
-// Prepare writes a temporary file beside a path, of a name that no other has, for its owner alone. setup, which may be nil,
-// gives it another mode or owner.
+// Prepare writes data to a uniquely named temporary file next to path, with mode 0600. The optional setup function can change the file's
+// mode or owner.
 func Prepare(path string, data []byte, setup func(*os.File) error) (*Pending, error) {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {
@@ -55,8 +55,8 @@ func Prepare(path string, data []byte, setup func(*os.File) error) (*Pending, er
 	return fill(Machine{}, f.Name(), f, data, setup)
 }
 
-// PrepareAs writes a temporary file of this very name. One that a killed process left there is replaced, so that no number
-// of crashes fills the disk; a link is not followed.
+// PrepareAs writes data to a temporary file with exactly this name. It replaces a file left by a killed process, so repeated crashes
+// cannot fill the disk. It does not follow symlinks.
 func PrepareAs(files Files, name string, data []byte, mode fs.FileMode) (*Pending, error) {
 	if err := files.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -82,7 +82,7 @@ func fill(files Files, name string, f *os.File, data []byte, setup func(*os.File
 	return &Pending{files, name}, nil
 }
 
-// Replace gives the content the name of a file, which it replaces where there is one. Where that fails nothing is left of it.
+// Replace renames the temporary file to name, replacing any existing file. On failure, it removes the temporary file.
 func (p *Pending) Replace(name string) error {
 	if err := p.files.Rename(p.name, name); err != nil {
 		return errors.Join(err, p.files.Remove(p.name))
@@ -90,16 +90,16 @@ func (p *Pending) Replace(name string) error {
 	return nil
 }
 
-// Create gives the content the name of a new file; fs.ErrExist where there is one, which stays as it is.
+// Create links the temporary file to name. If name exists, it returns fs.ErrExist and leaves that file unchanged.
 func (p *Pending) Create(name string) error {
 	defer p.Discard()
 	return p.files.Link(p.name, name)
 }
 
-// Discard removes content that is in nobody's place.
-func (p *Pending) Discard() { _ = p.files.Remove(p.name) } // what is left where that fails does no harm
+// Discard removes the temporary file.
+func (p *Pending) Discard() { _ = p.files.Remove(p.name) } // a leftover file is harmless
 
-// SyncDir has the system write down which files a directory holds: only then does a new name outlast a crash.
+// SyncDir fsyncs a directory, which makes a new or renamed file in it survive a crash.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

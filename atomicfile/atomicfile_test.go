@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/atomicfile"
 )
 
-// holds checks what a directory holds: files and their content, and nothing beside.
+// holds checks that dir contains exactly the files in want.
 func holds(t *testing.T, dir string, want map[string]string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// AnsweredRightly tells whether a name is answered with exactly the values that it should have, in whatever order.
+// AnsweredRightly reports whether a DNS answer has exactly the expected values, in any order.
 func AnsweredRightly[T comparable](got, want []T) bool {
 	missing := map[T]int{}
 	for _, value := range want {
@@ -20,9 +20,8 @@ func AnsweredRightly[T comparable](got, want []T) bool {
 	return len(got) == len(want)
 }
 
-// NamesPod tells whether a replica's name is answered with the addresses of its pod, and nothing else. A pod of a dual-stack cluster has
-// one address of each family (PodStatus, podIPs), and its Service publishes one of them unless it asks for both (ipFamilyPolicy):
-// an answer need not hold more than one.
+// NamesPod reports whether a DNS answer is non-empty and contains only the pod's addresses. A subset is enough: a dual-stack pod has one
+// address per IP family (status.podIPs), but its Service may publish only one of them (ipFamilyPolicy).
 func NamesPod(answer, pod []string) bool {
 	has := addressesOf(Endpoint{IPs: pod})
 	for _, text := range answer {

@@ -8,27 +8,26 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// ConflictError says that a zone no longer holds what a change was planned
-// on: somebody else wrote in between. Read the zone again and plan again.
+// ConflictError reports that another writer changed a record set after the change was planned. Read the zone and plan again.
 type ConflictError struct {
 	Change Change
-	Found  []string // values in the zone, sorted; empty where the set does not exist
+	Found  []string // sorted values in the zone; empty if the set does not exist
 }
 
-// Error names the set, what was expected and what was found.
+// Error returns the record set with its actual and expected values.
 func (e *ConflictError) Error() string {
 	return fmt.Sprintf("cannot %s %s %s: the DNS record changed after the plan was made (found %s, expected %s). Re-run the command",
 		e.Change.Action, e.Change.Name, e.Change.Type, listed(e.Found), listed(e.Change.Before))
 }
 
-// OvertakenError says that a change was made, and that another writer has changed the name since: unlike after a *ConflictError it must not
-// be taken for one that never was.
+// OvertakenError reports that a change was applied and another writer then changed the same name. Unlike with a *ConflictError, the
+// change did take effect.
 type OvertakenError struct {
 	Change Change
-	Found  []string // values in the zone, sorted
+	Found  []string // sorted values in the zone
 }
 
-// Error names the set, and what was found.
+// Error returns the record set with its actual values.
 func (e *OvertakenError) Error() string {
 	return fmt.Sprintf("%s %s %s: another client changed the DNS record to %s right after quorate updated it. Re-run the command",
 		e.Change.Action, e.Change.Name, e.Change.Type, listed(e.Found))
@@ -41,9 +40,8 @@ func listed(values []string) string {
 	return strings.Join(values, ", ")
 }
 
-// Apply are the sets after the changes, sorted by name and type. Every change is
-// conditional on its Before, as RFC 2136 §2.4 makes it: where any does not hold, all such
-// conflicts are returned together (each a *ConflictError) and nothing is changed.
+// Apply returns the record sets after the changes, sorted by name and type. Each change's Before is a prerequisite (RFC 2136 §2.4). If
+// any fails, nothing is applied and the error has a *ConflictError for each.
 func Apply(sets []RecordSet, changes []Change) ([]RecordSet, error) {
 	byKey := index(sets)
 	var conflicts *multierror.Error

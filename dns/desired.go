@@ -10,23 +10,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DefaultTTL is used where a topology names no lifetime, in seconds. Replicas
-// move, so answers must not outlive them for long.
+// DefaultTTL is the TTL in seconds if the topology sets none. It is short because pod IPs change.
 const DefaultTTL = 10
 
-// Endpoint is one pod that stands for a replica, as one cluster's API server tells it.
+// Endpoint is a replica's pod, as reported by its cluster's API server.
 type Endpoint struct {
 	Replica regions.ReplicaID
 	PodUID  string
-	IPs     []string // IPv4 and IPv6, in any order; what is no address is left out of the records
-	// Terminating pods still serve while they drain, but give way to any other pod.
+	IPs     []string // IPv4 and IPv6 in any order; invalid addresses are ignored
+	// Terminating pods still serve while they drain, but any other pod takes precedence.
 	Terminating bool
-	// Sequence orders pods of the same replica: the pod first seen later has the
-	// larger one. EndpointSlices carry no creation time.
+	// Sequence orders the pods of one replica by when they were first observed, because EndpointSlices have no pod creation time.
 	Sequence uint64
 }
 
-// TTL is the lifetime of the topology's records in whole seconds.
+// TTL returns the topology's record TTL in whole seconds.
 func TTL(t *regions.Topology) int {
 	d, err := time.ParseDuration(t.Spec.DNS.TTL)
 	if err != nil || d < time.Second {
@@ -35,17 +33,14 @@ func TTL(t *regions.Topology) int {
 	return int(d / time.Second)
 }
 
-// Desired are the records that a valid topology should have, given the slots
-// (slot 0 first) and the pods that exist: for every replica, cluster, region and slot
-// an A and an AAAA set where addresses exist, and for every port SRV sets for discovery (RFC 2782), sorted by name and type.
+// Desired returns the record sets for a valid topology, its seeds (in order) and its pods, sorted by name and type: A and AAAA sets for
+// every replica, cluster, region and seed that has addresses, and SRV sets for every port (RFC 2782).
 //
-// Where several pods claim one replica, one that is not terminating beats one that is, then
-// the newest wins; the loser's addresses may already belong to somebody else.
-// A pod beyond the declared replicas keeps its name until it is gone, so that a scale-in
-// removes records only after pods; pods of clusters or pools unknown to the topology are ignored.
+// If a replica has several pods, a non-terminating pod wins, then the newest; the others' addresses may have been reassigned. A pod
+// beyond the declared replica count keeps its name, so a scale-down removes pods before records. Pods of unknown clusters or pools are
+// ignored.
 //
-// A set holds MaxSet records at most. Of a cluster or region with more replicas it has some of every cluster: whoever asks for
-// such a name wants any of them.
+// A set has at most MaxRecordsPerSet records. A larger set is truncated to a sample that includes every cluster.
 func Desired(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoint, ports ...Port) []RecordSet {
 	pods := currentPods(endpoints)
 	ttl := TTL(t)
@@ -59,15 +54,14 @@ func Desired(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoin
 	return sorted(index(append(sets, services(t, slots, pods, ports)...)))
 }
 
-// withUndeclared adds to the declared replicas those that have a pod in a cluster
-// and pool that the topology knows.
+// withUndeclared returns the declared replicas, plus any others with a pod in a known cluster and pool.
 func withUndeclared(t *regions.Topology, pods map[regions.ReplicaID]Endpoint) []regions.ReplicaID {
 	ids := declared(t)
 	known := map[regions.ReplicaID]bool{}
 	for _, id := range ids {
 		known[id] = true
 	}
-	pools := t.PoolNames() // also one of no replicas, as a StatefulSet for each zone may be
+	pools := t.PoolNames() // includes empty pools, which per-zone StatefulSets can have
 	for id := range pods {
 		if !known[id] && t.RegionOf(id.Cluster) != "" && slices.Contains(pools, id.Pool) {
 			ids = append(ids, id)
@@ -76,7 +70,6 @@ func withUndeclared(t *regions.Topology, pods map[regions.ReplicaID]Endpoint) []
 	return ids
 }
 
-// currentPods chooses one pod for each replica.
 func currentPods(endpoints []Endpoint) map[regions.ReplicaID]Endpoint {
 	current := map[regions.ReplicaID]Endpoint{}
 	for _, e := range mergePods(endpoints) {
@@ -87,8 +80,8 @@ func currentPods(endpoints []Endpoint) map[regions.ReplicaID]Endpoint {
 	return current
 }
 
-// mergePods joins what several endpoints tell of one pod: a dual-stack pod comes
-// once a family. A pod that any of them calls terminating is: there is no way back from it.
+// mergePods merges the endpoints of each pod; a dual-stack pod has one per IP family. Termination is irreversible, so one terminating
+// endpoint marks the pod as terminating.
 func mergePods(endpoints []Endpoint) []Endpoint {
 	type key struct {
 		replica regions.ReplicaID
@@ -112,7 +105,7 @@ func mergePods(endpoints []Endpoint) []Endpoint {
 	return merged
 }
 
-// comparePods is positive where a should stand for the replica rather than b.
+// comparePods is positive if a takes precedence over b.
 func comparePods(a, b Endpoint) int {
 	if a.Terminating != b.Terminating {
 		if b.Terminating {
@@ -137,7 +130,7 @@ func addressSets(name Name, pods map[regions.ReplicaID]Endpoint, ttl int) []Reco
 	return sets
 }
 
-// AddressSets are the A and the AAAA set of a canonical name, each where there are such addresses, with the first MaxSet of them at most.
+// AddressSets returns the non-empty A and AAAA sets for a canonical name, each truncated to MaxRecordsPerSet addresses.
 func AddressSets(name string, ttl int, addresses []netip.Addr) []RecordSet {
 	values := map[Type][]string{}
 	for _, ip := range addresses {
@@ -158,7 +151,7 @@ func AddressSets(name string, ttl int, addresses []netip.Addr) []RecordSet {
 	return sets
 }
 
-// spread orders replicas so that the first of them, where only so many fit, are of as many clusters as can be.
+// spread orders replicas so that a truncated list covers as many clusters as possible.
 func spread(ids []regions.ReplicaID) []regions.ReplicaID {
 	if len(ids) <= MaxSet {
 		return ids
@@ -168,7 +161,7 @@ func spread(ids []regions.ReplicaID) []regions.ReplicaID {
 	})
 }
 
-// addressesOf are the pod's addresses; what is no address is left out.
+// addressesOf parses the pod's addresses, skipping invalid ones.
 func addressesOf(e Endpoint) []netip.Addr {
 	var out []netip.Addr
 	for _, text := range e.IPs {
@@ -179,8 +172,8 @@ func addressesOf(e Endpoint) []netip.Addr {
 	return out
 }
 
-// normalValues are the values without repeats, sorted, addresses in their shortest
-// form (RFC 5952) and names in lower case (RFC 4343), so that equal sets are equal strings.
+// normalValues sorts and deduplicates values, with addresses in canonical form (RFC 5952) and names in lower case (RFC 4343), so that
+// equal sets compare equal.
 func normalValues(t Type, values []string) []string {
 	out := make([]string, 0, len(values))
 	for _, v := range values {
@@ -191,7 +184,7 @@ func normalValues(t Type, values []string) []string {
 			}
 		case TypeSRV, TypePTR, TypeCNAME, TypeDNAME, TypeNS:
 			v = strings.ToLower(v)
-		default: // text is what it is
+		default: // other types are compared verbatim
 		}
 		out = append(out, v)
 	}

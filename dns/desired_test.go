@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// bank is two regions; the second holds two clusters.
+// bank has two regions; the second has two clusters.
 func bank() *regions.Topology {
 	return &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"},
@@ -39,7 +39,6 @@ func pod(cluster string, ordinal int, uid string, ips ...string) dns.Endpoint {
 	return dns.Endpoint{Replica: id(cluster, ordinal), PodUID: uid, IPs: ips}
 }
 
-// table is one set a line, for comparison by eye.
 func table(sets []dns.RecordSet) string {
 	var b strings.Builder
 	for _, s := range sets {
@@ -76,7 +75,6 @@ use1.bank.db.example.com. 15 AAAA fd00::1 cluster="use1"
 	}
 }
 
-// TestDesiredChoosesPod: which of several pods stands for a replica.
 func TestDesiredChoosesPod(t *testing.T) {
 	old := dns.Endpoint{Replica: id("use1", 0), PodUID: "z-old", IPs: []string{"10.0.0.1"}, Sequence: 1}
 	renewed := dns.Endpoint{Replica: id("use1", 0), PodUID: "a-new", IPs: []string{"10.0.0.2"}, Sequence: 2}
@@ -113,7 +111,6 @@ func TestDesiredChoosesPod(t *testing.T) {
 	}
 }
 
-// TestDesiredKeepsUndeclared: a pod above the declared replicas keeps its name until it is gone.
 func TestDesiredKeepsUndeclared(t *testing.T) {
 	stranger := dns.Endpoint{Replica: regions.ReplicaID{Cluster: "use1", Pool: "web", Ordinal: 0}, PodUID: "w", IPs: []string{"10.9.9.9"}}
 	got := table(dns.Desired(bank(), nil, []dns.Endpoint{pod("use1", 7, "x", "10.1.0.7"), stranger}))

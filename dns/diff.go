@@ -16,28 +16,26 @@ const (
 	Delete Action = "delete"
 )
 
-// Change is one difference between the desired records and a zone: the whole
-// set of one name and type, before and after.
+// Change replaces the whole record set of one name and type.
 type Change struct {
 	Action Action   `json:"action"`
-	Name   string   `json:"name"` // absolute, lower case, with the final dot
+	Name   string   `json:"name"` // canonical
 	Type   Type     `json:"type"`
-	Before []string `json:"before,omitempty"` // values seen in the zone, sorted: the precondition of the change
-	After  []string `json:"after,omitempty"`  // values wanted, sorted
-	TTL    int      `json:"ttl,omitempty"`    // seconds, of the set afterwards; 0 for a delete
-	// Cluster is whose truth the set is, empty for a set that spans clusters.
+	Before []string `json:"before,omitempty"` // sorted values in the zone; the prerequisite of the change
+	After  []string `json:"after,omitempty"`  // sorted desired values
+	TTL    int      `json:"ttl,omitempty"`    // new TTL in seconds; 0 for a delete
+	// Cluster is the cluster that the set belongs to, or empty if it spans clusters.
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// setKey identifies a record set; Name is canonical.
+// setKey identifies a record set by canonical name and type.
 type setKey struct {
 	Name string
 	Type Type
 }
 
-// Diff are the changes that turn the actual sets of a zone into the desired ones,
-// sorted by name and type. Sets are compared without regard to letter case of names or the order of values.
-// It knows of no owners: Reconcile tells it what may be changed.
+// Diff returns the changes that turn the actual sets into the desired ones, sorted by name and type. It ignores the case of names and the
+// order of values. It does not check ownership; Reconcile does.
 func Diff(desired, actual []RecordSet) []Change {
 	want, have := index(desired), index(actual)
 	var changes []Change
@@ -62,8 +60,7 @@ func Diff(desired, actual []RecordSet) []Change {
 	return changes
 }
 
-// index normalises sets and joins those of one name and type: the values together, the
-// shorter TTL (RFC 2181 §5.2 wants one TTL a set). A set without values is none.
+// index normalises sets and drops empty ones. Sets with the same name and type are merged and get the lower TTL (RFC 2181 §5.2).
 func index(sets []RecordSet) map[setKey]RecordSet {
 	byKey := map[setKey]RecordSet{}
 	for _, s := range sets {
@@ -85,7 +82,7 @@ func index(sets []RecordSet) map[setKey]RecordSet {
 	return byKey
 }
 
-// sorted are the sets of an index by name and type.
+// sorted returns the sets ordered by name and type.
 func sorted(byKey map[setKey]RecordSet) []RecordSet {
 	sets := make([]RecordSet, 0, len(byKey))
 	for _, s := range byKey {

@@ -79,7 +79,7 @@ func TestChangeSets(t *testing.T) {
 	}
 }
 
-// genZone draws a zone over few names and values, so that overlaps are common.
+// genZone draws from few names and values, so that overlaps are common.
 func genZone(t *rapid.T, label string) []dns.RecordSet {
 	names := []string{"bank-0.use1.", "bank-1.use1.", "Bank-0.euw1.", "use1.", "euw1.", "us-east1.", "europe-west1.", "join-0.", "www."}
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) dns.RecordSet {
@@ -97,8 +97,7 @@ func genZone(t *rapid.T, label string) []dns.RecordSet {
 	}), 0, 16).Draw(t, label)
 }
 
-// TestDiffConverges: the changes, applied, make the zone as desired; a second diff is
-// empty; the order of the input changes nothing.
+// A second diff after applying the changes is empty, and the input order does not matter.
 func TestDiffConverges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		desired, actual := genZone(t, "desired"), genZone(t, "actual")

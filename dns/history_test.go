@@ -12,17 +12,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestHistories: two writers and other hands at one zone, while pods, clusters and the topology change. Each writer
-// reads, looks at the clusters and writes whenever it comes to that, name by name, and may end amid it. At every change
+// Two writers and external editors share a zone while pods, clusters and the topology change. Each writer reads the zone, observes the
+// clusters and writes name by name, at arbitrary times, and can crash midway. After every change:
 //
-//   - a name that is not ours is left alone, and so is every record of a type that quorate does not make,
-//   - nothing of a cluster that the writer could not read goes,
-//   - the name of a replica that the topology has stays, also while its pod is away,
-//   - nothing comes that no pod had when the writer looked,
-//   - no replica's name goes back to an address that its pod had before.
+//   - foreign names and unmanaged record types are unchanged;
+//   - no record of an unread cluster is deleted;
+//   - a declared replica keeps its name, even without a pod;
+//   - every new value belonged to a pod when the writer observed the clusters;
+//   - no replica name reverts to an older address.
 //
-// Once all is quiet one pass of one writer makes the zone what it should be, and the other one finds nothing to do. The
-// same holds for a reverse zone, where replicas of several clusters have one address after the other.
+// In steady state, one pass converges and the other writer has nothing to do. The same holds for a reverse zone, where clusters reuse
+// each other's addresses.
 func TestHistories(t *testing.T) {
 	for _, zone := range []string{"db.example.com.", "10.in-addr.arpa."} {
 		t.Run(zone, rapid.MakeCheck(func(t *rapid.T) {
@@ -36,7 +36,6 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// judge holds a change that a writer made against what must be so.
 func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Change) {
 	name := strings.TrimPrefix(c.Name, "_owner.")
 	if theirs(before, name) || c.Name == name && !slices.Contains(madeTypes, c.Type) {
@@ -70,7 +69,8 @@ func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Chang
 	}
 }
 
-// stays tells a value of a cluster that a writer could not read: of an address it knows that by the replica's own name.
+// stays reports whether a value belongs to a cluster that the writer could not read. The writer can attribute an address only through the
+// replica's own name.
 func (h *history) stays(w *hand, cluster, value string) bool {
 	a, isAddress := h.addresses[value]
 	return slices.Contains(w.silent, cluster) && (!isAddress || slices.ContainsFunc(w.held, func(s dns.RecordSet) bool {
@@ -78,7 +78,6 @@ func (h *history) stays(w *hand, cluster, value string) bool {
 	}))
 }
 
-// seedOfOthers tells a seed name behind which a replica of another cluster stands by now.
 func (h *history) seedOfOthers(name string, unread []string) bool {
 	for i, id := range h.slots() {
 		if name == dns.SlotName(h.topology.Spec.DNS.Zone, i) {
@@ -88,7 +87,7 @@ func (h *history) seedOfOthers(name string, unread []string) bool {
 	return false
 }
 
-// clusterOf is whose a value is: an address, or the target of a service.
+// clusterOf returns the cluster of an address or SRV target.
 func (h *history) clusterOf(value string) string {
 	if a, ok := h.addresses[value]; ok {
 		return a.id.Cluster
@@ -99,7 +98,7 @@ func (h *history) clusterOf(value string) string {
 	return ""
 }
 
-// theirs tells a name that has records, and none that says it is ours.
+// theirs reports whether a name has records but not our ownership.
 func theirs(sets []dns.RecordSet, name string) bool {
 	used := false
 	for _, s := range sets {
@@ -111,7 +110,7 @@ func theirs(sets []dns.RecordSet, name string) bool {
 	return used
 }
 
-// quiet: every declared replica has its pod and nothing else happens.
+// quiet gives exactly the declared replicas a pod, and checks that one pass is enough.
 func (h *history) quiet(t *rapid.T) {
 	maps.DeleteFunc(h.pods, func(id regions.ReplicaID, _ []string) bool {
 		return !slices.ContainsFunc(h.topology.Replicas(), func(r regions.Replica) bool { return r.ID == id })
@@ -134,7 +133,7 @@ func (h *history) quiet(t *rapid.T) {
 	h.holds(t)
 }
 
-// holds: the zone is what it should be, names of others aside.
+// holds ignores foreign names.
 func (h *history) holds(t *rapid.T) {
 	sets := h.sets(t)
 	ours := func(s dns.RecordSet) bool {

@@ -13,37 +13,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// address is one that a pod had, or has.
+// address is a current or previous address of a pod.
 type address struct {
 	id  regions.ReplicaID
-	age int // later ones have larger numbers
+	age int // higher is newer
 }
 
 type history struct {
-	origin    string // of the zone
+	origin    string
 	zone      *dnstest.Zone
 	topology  *regions.Topology
-	pods      map[regions.ReplicaID][]string // addresses
-	addresses map[string]address             // that there ever were
-	newest    map[string]int                 // by replica's name, while it stands: the age of the newest address that it had
-	edited    map[string]bool                // names at which another hand changed something
+	pods      map[regions.ReplicaID][]string // current addresses
+	addresses map[string]address             // all addresses ever assigned
+	newest    map[string]int                 // existing replica name → sequence of its newest address
+	edited    map[string]bool                // externally edited names
 	writers   []*hand
 }
 
-// hand is a writer.
 type hand struct {
-	old     bool            // its topology does not have euw2 yet
-	unread  []string        // clusters that do not answer it
-	zone    []dns.RecordSet // as it was read; nil: it was not
-	planned []dns.ChangeSet // what is left to be written
+	old     bool            // its topology lacks euw2
+	unread  []string        // clusters that it cannot reach
+	zone    []dns.RecordSet // as last read; nil if not read
+	planned []dns.ChangeSet // not yet written
 
-	// When it last looked at the clusters:
-	held   []dns.RecordSet // by the zone
+	// The state when the writer last observed the clusters.
+	held   []dns.RecordSet
 	silent []string
-	alive  map[string]bool // addresses and targets that there were
+	alive  map[string]bool // addresses and SRV targets
 }
 
-// madeTypes are the types of the records that quorate makes, those of ownership aside.
 var madeTypes = []dns.Type{dns.TypeA, dns.TypeAAAA, dns.TypeSRV, dns.TypePTR}
 
 var allClusters = []string{"use1", "euw1", "euw2"}
@@ -66,7 +64,6 @@ func drawReplica(t *rapid.T) regions.ReplicaID {
 	return id(rapid.SampledFrom(allClusters).Draw(t, "cluster"), rapid.IntRange(0, 3).Draw(t, "ordinal"))
 }
 
-// pod: one is away, or made anew with other addresses.
 func (h *history) pod(t *rapid.T) {
 	id := drawReplica(t)
 	delete(h.pods, id)
@@ -93,7 +90,7 @@ func (h *history) renew(id regions.ReplicaID, six bool) {
 
 func (h *history) isReverse() bool { return strings.HasSuffix(h.origin, ".arpa.") }
 
-// reuse gives a pod the first address that no other one has now, perhaps that of a pod before it.
+// reuse can reuse the address of a deleted pod.
 func (h *history) reuse(id regions.ReplicaID) {
 	taken := slices.Concat(slices.Collect(maps.Values(h.pods))...)
 	for i := 1; h.pods[id] == nil; i++ {
@@ -103,7 +100,7 @@ func (h *history) reuse(id regions.ReplicaID) {
 	}
 }
 
-// declare changes how many replicas a cluster has. Writers read the topology once: they are started anew.
+// declare also restarts the writers, because they read the topology only once.
 func (h *history) declare(t *rapid.T) {
 	cluster, n := rapid.SampledFrom(allClusters).Draw(t, "cluster"), rapid.IntRange(0, 3).Draw(t, "replicas")
 	next := bank()
@@ -121,7 +118,6 @@ func (h *history) declare(t *rapid.T) {
 	}
 }
 
-// known is the topology that a writer has.
 func (h *history) known(w *hand) *regions.Topology {
 	if !w.old {
 		return h.topology
@@ -134,12 +130,10 @@ func (h *history) known(w *hand) *regions.Topology {
 
 func (h *history) writer(t *rapid.T) *hand { return h.writers[rapid.IntRange(0, 1).Draw(t, "writer")] }
 
-// silence: the clusters that do not answer a writer are others from now on.
 func (h *history) silence(t *rapid.T) {
 	h.writer(t).unread = rapid.SliceOfNDistinct(rapid.SampledFrom(allClusters), 0, 2, rapid.ID).Draw(t, "unread")
 }
 
-// read: a writer reads the zone.
 func (h *history) read(t *rapid.T) {
 	w := h.writer(t)
 	w.zone, w.planned = h.sets(t), nil
@@ -153,7 +147,6 @@ func (h *history) sets(t *rapid.T) []dns.RecordSet {
 	return snapshot.Sets
 }
 
-// look: a writer asks the clusters, once it has read the zone, and plans.
 func (h *history) look(t *rapid.T) {
 	w := h.writer(t)
 	if w.zone == nil {
@@ -184,7 +177,7 @@ func (h *history) plan(t *rapid.T, w *hand) dns.Reconciliation {
 func (h *history) wanted(t *regions.Topology, unread []string) dns.Wanted {
 	var endpoints []dns.Endpoint
 	for id, ips := range h.pods {
-		if t.RegionOf(id.Cluster) != "" { // nobody watches others
+		if t.RegionOf(id.Cluster) != "" { // unknown clusters are not watched
 			endpoints = append(endpoints, dns.Endpoint{Replica: id, PodUID: ips[0], IPs: ips})
 		}
 	}
@@ -195,7 +188,7 @@ func (h *history) wanted(t *regions.Topology, unread []string) dns.Wanted {
 	return w
 }
 
-// slots are the replicas behind the seed names: the first ones that there are, again where they are few.
+// slots returns the first five replicas, repeating them if there are fewer.
 func (h *history) slots() (slots []regions.ReplicaID) {
 	replicas := h.topology.Replicas()
 	for i := range min(5, 5*len(replicas)) {
@@ -204,14 +197,13 @@ func (h *history) slots() (slots []regions.ReplicaID) {
 	return slots
 }
 
-// end: a writer ends amid what it does.
 func (h *history) end(t *rapid.T) { h.writer(t).planned = nil }
 
-// write: a writer writes the next names, some or all.
+// write writes some or all of a writer's remaining change sets.
 func (h *history) write(t *rapid.T) {
 	w := h.writer(t)
 	for range min(rapid.IntRange(1, 30).Draw(t, "names"), len(w.planned)) {
-		_ = h.writeNext(t, w) // another hand may have been there first
+		_ = h.writeNext(t, w) // conflicts with other writers are expected
 	}
 }
 
@@ -229,7 +221,6 @@ func (h *history) writeNext(t *rapid.T, w *hand) (conflict error) {
 	return results[0].Err
 }
 
-// names are those at which somebody may change something.
 func (h *history) names() (names []string) {
 	if h.isReverse() {
 		for i := range 8 {
@@ -243,7 +234,6 @@ func (h *history) names() (names []string) {
 	return append(names, dns.ServiceName("sql", "us-east1.bank.db.example.com"))
 }
 
-// edit: another hand changes something at a name.
 func (h *history) edit(t *rapid.T) {
 	name := rapid.SampledFrom(h.names()).Draw(t, "name")
 	at := map[dns.Type]dns.Change{}

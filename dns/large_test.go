@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// TestServicesOfManyReplicas: no set is larger than name servers take, and the zone's own services are those of the seeds.
+// No set exceeds MaxRecordsPerSet, and the zone's SRV set falls back to the seeds.
 func TestServicesOfManyReplicas(t *testing.T) {
 	topology := bank()
 	topology.Spec.Regions[0].Clusters[0].Replicas = 101
@@ -32,7 +32,6 @@ func TestServicesOfManyReplicas(t *testing.T) {
 	}
 }
 
-// TestDesiredSpreadsWhatFits: the name of a large region has replicas of each of its clusters.
 func TestDesiredSpreadsWhatFits(t *testing.T) {
 	b := bank()
 	var pods []dns.Endpoint

@@ -12,21 +12,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Limits of a name in presentation form, without the final dot (RFC 1035 §2.3.4:
-// 63 octets a label, 255 octets on the wire, hence 253 characters).
+// Length limits of a name in presentation form, without the trailing dot (RFC 1035 §2.3.4: 63 octets per label, 255 on the wire).
 const (
 	MaxLabel = 63
 	MaxName  = 253
 )
 
-// Name is one owner name that a deployment should have, whether or not any
-// address stands behind it yet.
+// Name is a DNS name that a deployment should have, even if it has no address yet.
 type Name struct {
-	Name     string              // absolute, lower case, with the final dot
-	Replicas []regions.ReplicaID // whose addresses the name carries, sorted
+	Name     string              // canonical
+	Replicas []regions.ReplicaID // the replicas that the name resolves to, sorted
 }
 
-// Clusters are the clusters whose pods stand behind the name, sorted.
+// Clusters returns the sorted clusters of the name's replicas.
 func (n Name) Clusters() []string {
 	clusters := make([]string, len(n.Replicas))
 	for i, id := range n.Replicas {
@@ -36,8 +34,8 @@ func (n Name) Clusters() []string {
 	return slices.Compact(clusters)
 }
 
-// Canonical is the form in which names are written and compared: absolute, with
-// the final dot, ASCII letters in lower case (RFC 4343).
+// Canonical returns the name with a trailing dot and with ASCII letters in lower case (RFC 4343). Names are stored and compared in this
+// form.
 func Canonical(name string) string {
 	if !strings.HasSuffix(name, ".") {
 		name += "."
@@ -50,7 +48,7 @@ func Canonical(name string) string {
 	}, name)
 }
 
-// ReplicaName is the stable name of a replica, <pod>.<cluster>.<zone>.
+// ReplicaName returns a replica's stable name, <pod>.<cluster>.<zone>.
 func ReplicaName(t *regions.Topology, id regions.ReplicaID) string {
 	return replicaName(t.Spec.DNS.Zone, id)
 }
@@ -59,17 +57,16 @@ func replicaName(zone string, id regions.ReplicaID) string {
 	return Canonical(id.Pod() + "." + id.Cluster + "." + zone)
 }
 
-// ClusterName is the name of all replicas of a cluster, <cluster>.<zone>.
+// ClusterName returns the name for all replicas of a cluster, <cluster>.<zone>.
 func ClusterName(zone, cluster string) string { return Canonical(cluster + "." + zone) }
 
-// RegionName is the name of all replicas of a region, <region>.<zone>.
+// RegionName returns the name for all replicas of a region, <region>.<zone>.
 func RegionName(zone, region string) string { return Canonical(region + "." + zone) }
 
-// SlotName is the name of seed slot i, join-<i>.<zone>.
+// SlotName returns the name of seed i, join-<i>.<zone>.
 func SlotName(zone string, i int) string { return Canonical("join-" + strconv.Itoa(i) + "." + zone) }
 
-// Names are all names that the topology and its slots (slot 0 first) call for,
-// sorted by name, with the replicas behind each, also where none has an address yet.
+// Names returns all names for the topology and its seeds (in order), sorted, including those without an address.
 func Names(t *regions.Topology, slots []regions.ReplicaID) []Name {
 	return namesOf(t, slots, declared(t))
 }
@@ -116,7 +113,7 @@ func sortedNames(behind map[string][]regions.ReplicaID) []Name {
 	return names
 }
 
-// CheckNames reports every name that cannot be published, all together.
+// CheckNames returns the CheckName errors of all names.
 func CheckNames(names []Name) error {
 	var problems *multierror.Error
 	for _, n := range names {
@@ -125,10 +122,9 @@ func CheckNames(names []Name) error {
 	return problems.ErrorOrNil()
 }
 
-// CheckName tells why a name cannot be published: a label longer than 63
-// octets or empty, the whole longer than 253, or a character other than letters,
-// digits, hyphens (not at either end; RFC 1123 §2.1) and a leading underscore (RFC 8552).
-// Wildcards fail too: they would turn a missing name into a wrong answer.
+// CheckName returns an error if a name cannot be published: it exceeds a length limit, has an empty label, or has characters other than
+// letters, digits, inner hyphens (RFC 1123 §2.1) and a label's leading underscore (RFC 8552). Wildcards are rejected because they would
+// turn a missing name into a wrong answer.
 func CheckName(name string) error {
 	bare := strings.TrimSuffix(name, ".")
 	if len(bare) > MaxName {

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Near is the snapshot without what can neither be changed for a deployment nor stand in its way: a zone may hold a hundred thousand
-// names of others, and a writer plans anew with every pod that moves. Reconcile says the same of both.
+// Near returns the snapshot without the records that the deployment neither owns nor can conflict with. Reconcile gives the same result
+// for both, but it runs whenever a pod moves, and a zone can have 100,000 unrelated names.
 func (s Snapshot) Near(w Wanted) Snapshot {
 	apex, zone := apexOf(s.Sets), Canonical(w.Zone)
 	below, ok := strings.CutSuffix(zone, "."+apex)
-	if apex == "" || apex == "." || !ok || w.Forward != "" { // a reverse zone is one for everybody's names
+	if apex == "" || apex == "." || !ok || w.Forward != "" { // a reverse zone has no per-deployment subtree
 		return s
 	}
-	branch := below[strings.LastIndex(below, ".")+1:] + "." + apex // any name in it may be a closest encloser (RFC 4592 §3.3.1)
+	branch := below[strings.LastIndex(below, ".")+1:] + "." + apex // any name in this subtree can be a closest encloser (RFC 4592 §3.3.1)
 	ours := ownedBy(w.Deployment, s.Sets)
 	s.Sets = slices.DeleteFunc(slices.Clone(s.Sets), func(set RecordSet) bool {
 		name := Canonical(set.Name)
@@ -23,7 +23,7 @@ func (s Snapshot) Near(w Wanted) Snapshot {
 	return s
 }
 
-// apexOf is the name of the zone's SOA, empty where none was read.
+// apexOf returns the name of the SOA record, or "" if there is none.
 func apexOf(sets []RecordSet) string {
 	i := slices.IndexFunc(sets, func(s RecordSet) bool { return s.Type == TypeSOA })
 	if i < 0 {
@@ -32,7 +32,7 @@ func apexOf(sets []RecordSet) string {
 	return Canonical(sets[i].Name)
 }
 
-// ownedBy are the names whose ownership tells of the deployment, in zones that it was in before, too.
+// ownedBy returns the names whose ownership record has this deployment name, including those in its previous zones.
 func ownedBy(deployment string, sets []RecordSet) map[string]bool {
 	out := map[string]bool{}
 	for _, s := range sets {

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// TestNear: what others have elsewhere in a zone is left out, and what follows from the rest is the same.
 func TestNear(t *testing.T) {
 	t.Parallel()
 	places := []string{

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// surroundings know what of a zone stands in the way of records at other names.
+// surroundings finds the records of a zone that prevent publishing a name.
 type surroundings struct {
 	have      map[setKey]RecordSet
-	apex      string // of the zone that was read; empty where no SOA was seen
-	wildcards bool   // there is any
+	apex      string // empty if no SOA was read
+	wildcards bool
 }
 
 func newSurroundings(have map[setKey]RecordSet) surroundings {
@@ -24,7 +24,7 @@ func newSurroundings(have map[setKey]RecordSet) surroundings {
 	return z
 }
 
-// blocked is why the sets cannot be published at the name, wildcards aside; empty if they can.
+// blocked returns why the sets cannot be published at the name, or "". It ignores wildcards.
 func (z surroundings) blocked(name string, sets []RecordSet) string {
 	for _, s := range sets {
 		if why := tooLarge(s.Type, s.Values); why != "" {
@@ -53,7 +53,7 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 	return ""
 }
 
-// withoutOwnership is why no ownership record can stand below the name, which it is written together with.
+// withoutOwnership returns why the name's ownership record cannot be written, or "".
 func (z surroundings) withoutOwnership(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
 		return "quorate cannot create its ownership TXT record under this DNS name, because a DNAME record redirects all its subdomains " +
@@ -68,7 +68,6 @@ func (z surroundings) withoutOwnership(name string) string {
 	return ""
 }
 
-// tooLarge is why a set of these values cannot be published; empty if it can.
 func tooLarge(t Type, values []string) string {
 	if len(values) <= MaxSet {
 		return ""
@@ -77,8 +76,8 @@ func tooLarge(t Type, values []string) string {
 		"the region or cluster into smaller ones", t, len(values), MaxSet)
 }
 
-// withoutLargeSets takes out the changes of names with a set that is too large together with what stays of clusters that were not
-// read; they are obstacles.
+// withoutLargeSets drops the changes of names whose set is too large once the records of unread clusters are included, and reports these
+// names as obstacles.
 func (r *reconciler) withoutLargeSets(changes []Change) []Change {
 	large := map[string]bool{}
 	for _, c := range changes {
@@ -92,7 +91,7 @@ func (r *reconciler) withoutLargeSets(changes []Change) []Change {
 	return slices.DeleteFunc(changes, func(c Change) bool { return large[c.Name] })
 }
 
-// above is what at a name stands in the way of all names below it.
+// above describes a DNAME or delegation that hides all subdomains of the name, or returns "".
 func (z surroundings) above(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
 		return "a DNAME record redirects all subdomains of " + name + " to " + values + "; delete the DNAME record, or use another DNS zone"
@@ -109,7 +108,6 @@ func (z surroundings) at(name string, t Type) (string, bool) {
 	return strings.Join(s.Values, ", "), ok
 }
 
-// hasAny tells whether the name holds a record that would be answered with.
 func (z surroundings) hasAny(name string) bool {
 	for _, t := range []Type{TypeA, TypeAAAA, TypeSRV, TypePTR, TypeCNAME, TypeTXT, "MX", "CAA", "HTTPS", "SVCB", TypeNS} {
 		if _, ok := z.have[setKey{name, t}]; ok {
@@ -119,7 +117,7 @@ func (z surroundings) hasAny(name string) bool {
 	return false
 }
 
-// ancestors are the names above a canonical name, nearest first, the root left out.
+// ancestors returns the ancestors of a canonical name, nearest first, excluding the root.
 func ancestors(name string) []string {
 	var out []string
 	for {

@@ -8,47 +8,46 @@ import (
 	"strings"
 )
 
-// OwnerTTL is the lifetime of ownership records, in seconds. Nobody resolves them.
+// OwnerTTL is the TTL of ownership records in seconds. Clients never resolve them.
 const OwnerTTL = 60
 
-// ownerLabel begins the name of an ownership record (RFC 8552: no host has such a name).
+// ownerLabel starts with an underscore, so it cannot collide with a host name (RFC 8552).
 const ownerLabel = "_owner."
 
-// hashLength is how much of the SHA-256 of a name's records is kept, in hexadecimal digits.
+// hashLength is the number of hex digits kept from the SHA-256 of a name's records.
 const hashLength = 16
 
-// zoneMarkLength is the same of a zone's name. It tells apart the few deployments of one name that write into one zone.
+// zoneMarkLength only needs to distinguish the few deployments that share both a name and a parent zone.
 const zoneMarkLength = 8
 
-// Ownership says whose a name in a shared zone is. It stands in one TXT record under the name (OwnerName),
-// where it can be a precondition of every change, cannot clash with a pod, and goes beside a CNAME.
+// Ownership identifies the owner of a name in a shared zone. It is stored in a TXT record at OwnershipRecordName, where it can be a
+// prerequisite of every change, cannot collide with a pod name, and can coexist with a CNAME.
 type Ownership struct {
 	Deployment string
-	Zone       string // a mark of the deployment's zone (see ZoneMark): another one may be called the same
-	Cluster    string // whose truth the name is; empty for a name that spans clusters
-	// Hash is of the records that were written (see HashSets), so that an edit by another hand is noticed.
+	Zone       string // ZoneHash of the deployment's zone; distinguishes deployments with the same name
+	Cluster    string // empty if the name spans clusters
+	// Hash is the HashSets value of the records as written. It detects external edits.
 	Hash string
 }
 
-// ZoneMark is a short hash of a zone's name: as long as it is, it would not fit into the record beside all others.
+// ZoneMark returns a short hash of a zone name. The full name might not fit in the ownership record.
 func ZoneMark(zone string) string {
 	sum := sha256.Sum256([]byte(Canonical(zone)))
 	return hex.EncodeToString(sum[:])[:zoneMarkLength]
 }
 
-// OwnerName is where the ownership of a name stands.
+// OwnerName returns the name of the TXT record that holds a name's ownership.
 func OwnerName(name string) string { return ownerLabel + Canonical(name) }
 
-// ownedName is the name whose ownership stands at the owner name; false for any other name.
+// ownedName is the inverse of OwnershipRecordName. It returns false for other names.
 func ownedName(name string) (string, bool) { return strings.CutPrefix(Canonical(name), ownerLabel) }
 
-// Text is the TXT record's RDATA in presentation form.
+// Text returns the TXT record's RDATA in presentation form.
 func (o Ownership) Text() string {
 	return fmt.Sprintf(`"v1;tool=quorate;deployment=%s;zone=%s;cluster=%s;hash=%s"`, o.Deployment, o.Zone, o.Cluster, o.Hash)
 }
 
-// ParseOwnership reads what Text wrote. Fields that it does not know are left to later versions; false is
-// anything that is not quorate's.
+// ParseOwnership parses the output of Text and ignores unknown fields. It returns false if quorate did not write the text.
 func ParseOwnership(text string) (Ownership, bool) {
 	body, ok := strings.CutPrefix(text, `"v1;`)
 	body, closed := strings.CutSuffix(body, `"`)
@@ -64,7 +63,7 @@ func ParseOwnership(text string) (Ownership, bool) {
 	return o, fields["tool"] == "quorate" && o.Deployment != ""
 }
 
-// HashSets is a short hash of a name's records, lifetimes included; only the types that quorate makes count.
+// HashSets returns a short hash of a name's records and TTLs. It ignores types that quorate does not manage.
 func HashSets(sets []RecordSet) string {
 	var lines []string
 	for _, s := range sets {

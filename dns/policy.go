@@ -10,22 +10,19 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// The delete cap: a change of more than this share of a cluster's names is far
-// likelier to be a mistake than a wish. Only deletes are capped, since a rolling
-// restart rightly updates every name (octoDNS caps both, from the same number of names on).
+// The delete cap: deleting more than this share of a cluster's names is probably a mistake. Updates are not capped, because a rolling
+// restart updates every name (octoDNS caps both, with the same floor).
 const (
 	DeleteCapPercent = 30
-	DeleteCapFloor   = 10 // names of a cluster below which there is no cap
+	DeleteCapFloor   = 10 // clusters with fewer names have no cap
 )
 
-// KeepUnread takes out of the changes whatever would touch the records of clusters that could
-// not be read: an unreachable API server says nothing about its pods. Names wholly
-// of unread clusters are left as they are. A name that spans clusters loses only addresses
-// which the zone holds for replicas of clusters that were read. A PTR record is of the cluster that it was written for; one that several
-// had stays while any cluster is unread.
+// KeepUnread filters changes so that the records of unread clusters are preserved: an unreachable API server does not mean that its pods
+// are gone. Names that belong only to unread clusters are unchanged. A name that spans clusters loses only addresses that the zone
+// attributes to clusters that were read. A PTR record belongs to the cluster it was written for; a shared one is kept while any cluster
+// is unread.
 //
-// Names are those of the topology (see Names), zone is its zone, actual is what the zone holds. Unread may also tell of one pool of a
-// cluster alone, as POOL/CLUSTER.
+// names and zone come from the topology (see Names), and actual is the zone's content. An entry of unread is a cluster or POOL/CLUSTER.
 func KeepUnread(changes []Change, zone string, names []Name, actual []RecordSet, unread ...string) []Change {
 	k := keeper{zone: zone, names: map[string][]string{}, unread: unread, actual: index(actual)}
 	for _, n := range names {
@@ -43,14 +40,14 @@ func KeepUnread(changes []Change, zone string, names []Name, actual []RecordSet,
 
 type keeper struct {
 	zone   string
-	names  map[string][]string // name → clusters behind it
+	names  map[string][]string
 	unread []string
 	actual map[setKey]RecordSet
-	// addresses that the zone holds in names wholly of unread, and wholly of read clusters
+	// Addresses under names that belong only to unread clusters, and only to read clusters.
 	ofUnread, ofRead map[string]bool
 }
 
-// clusters are those behind a name: as the topology has it, else as the name itself says.
+// clusters returns a name's clusters from the topology, else the given cluster, else the one in the name itself.
 func (k *keeper) clusters(name, cluster string) []string {
 	if clusters := k.names[Canonical(name)]; len(clusters) > 0 {
 		return clusters
@@ -64,7 +61,7 @@ func (k *keeper) clusters(name, cluster string) []string {
 	return []string{cluster}
 }
 
-// cluster is the one that a replica's name lies in, or its pool there where that was not read; empty for other names.
+// cluster returns the cluster in a replica name, or POOL/CLUSTER if that pool is unread. It returns "" for other names.
 func (k *keeper) cluster(name string) string {
 	pool, cluster := poolOf(k.zone, name)
 	if part := poolIn(pool, cluster); k.isUnread(part) {
@@ -75,14 +72,13 @@ func (k *keeper) cluster(name string) string {
 
 func (k *keeper) isUnread(cluster string) bool { return slices.Contains(k.unread, cluster) }
 
-// touches tells whether any, and whether every one of the clusters could not be read.
 func (k *keeper) touches(clusters []string) (anyUnread, allUnread bool) {
 	anyUnread = slices.ContainsFunc(clusters, k.isUnread)
 	allUnread = anyUnread && !slices.ContainsFunc(clusters, func(c string) bool { return !k.isUnread(c) })
 	return anyUnread, allUnread
 }
 
-// split sorts the addresses in the zone by whether their cluster was read.
+// split fills unreadAddresses and readAddresses.
 func (k *keeper) split() {
 	k.ofUnread, k.ofRead = map[string]bool{}, map[string]bool{}
 	for _, s := range k.actual {
@@ -95,7 +91,7 @@ func (k *keeper) split() {
 	}
 }
 
-// keep is the change as far as it may be made, and whether anything is left of it.
+// keep returns the part of a change that is allowed, or false if nothing remains.
 func (k *keeper) keep(c Change) (Change, bool) {
 	if c.Type == TypePTR && k.pointsToUnread(c) {
 		return c, false
@@ -126,14 +122,14 @@ func (k *keeper) keep(c Change) (Change, bool) {
 	return c, c.Action != Update || !same
 }
 
-// pointsToUnread tells whether the pointers that the zone holds may be of a cluster that was not read: by the cluster that they
-// were written for, since the names that they point to lie in another zone. Pods of another cluster may have that address by now.
+// pointsToUnread reports whether the existing PTR set may belong to an unread cluster. It uses the cluster that the set was written for,
+// because the targets are in another zone and the address may have been reused.
 func (k *keeper) pointsToUnread(c Change) bool {
 	held, stands := k.actual[setKey{Canonical(c.Name), c.Type}]
 	return stands && len(k.unread) > 0 && (held.Cluster == "" || k.isUnread(held.Cluster))
 }
 
-// targetClusters are the clusters of the replicas that an SRV set points at, before or after.
+// targetClusters returns the clusters of an SRV set's old and new targets.
 func (k *keeper) targetClusters(c Change) []string {
 	var clusters []string
 	for _, v := range slices.Concat(c.Before, c.After) {
@@ -142,7 +138,6 @@ func (k *keeper) targetClusters(c Change) []string {
 	return clusters
 }
 
-// stays tells whether a value of a set that spans clusters may be of one that was not read.
 func (k *keeper) stays(t Type, value string) bool {
 	if t == TypeSRV {
 		cluster := k.cluster(target(value))
@@ -151,22 +146,22 @@ func (k *keeper) stays(t Type, value string) bool {
 	return k.ofUnread[value] || !k.ofRead[value]
 }
 
-// shared tells the name of a region, or one that the topology does not know: a cluster that it does not have, or of
-// which it wants no replica, may have replicas behind it as well. The topology alone says which ones are behind a seed.
+// shared reports whether a change is to a region name or an unknown name. These can include replicas of clusters that the topology lacks
+// or has scaled to zero. Seed names depend only on the topology.
 func (k *keeper) shared(c Change) bool {
 	below, ok := strings.CutSuffix(Canonical(c.Name), "."+Canonical(k.zone))
 	return ok && c.Type != TypePTR && !strings.Contains(below, ".") && !strings.HasPrefix(below, "join-")
 }
 
-// DeleteCapError says that too many names of one cluster would go at once.
+// DeleteCapError reports that too many names of one cluster would be deleted.
 type DeleteCapError struct {
 	Cluster string
-	Deleted int // names that would hold no record afterwards
-	Earlier int // names that went lately and count with them
-	Total   int // names that hold records now, and those that went lately
+	Deleted int // names that would have no records left
+	Earlier int // recently deleted names, which count towards the cap
+	Total   int // existing and recently deleted names
 }
 
-// Error says what was refused and what to do.
+// Error describes the refusal and how to override it.
 func (e *DeleteCapError) Error() string {
 	after := ""
 	if e.Earlier > 0 {
@@ -177,13 +172,13 @@ func (e *DeleteCapError) Error() string {
 		e.Cluster, after, DeleteCapPercent)
 }
 
-// CheckDeletes refuses changes that delete more than DeleteCapPercent of the names of any
-// cluster with at least DeleteCapFloor of them. Every cluster concerned is reported, each as a *DeleteCapError.
+// CheckDeletes returns a *DeleteCapError for each cluster that has at least DeleteCapFloor names and would lose more than
+// DeleteCapPercent of them.
 //
-// Earlier are sets that were deleted lately. Those of names that are not back count with the names of now and
-// with the deleted ones, so that several passes together do not delete what one may not. Alone they refuse nothing.
+// earlier holds recently deleted sets. Unless recreated, their names count as both existing and deleted, so that several passes cannot
+// bypass the cap. On their own they cause no refusal.
 func CheckDeletes(changes []Change, zone string, actual []RecordSet, earlier ...RecordSet) error {
-	stands, stays := map[string]bool{}, map[string]bool{} // names that hold records now, and afterwards
+	stands, stays := map[string]bool{}, map[string]bool{}
 	for _, s := range actual {
 		stands[Canonical(s.Name)] = true
 	}
@@ -193,7 +188,7 @@ func CheckDeletes(changes []Change, zone string, actual []RecordSet, earlier ...
 	now, lately := namesByCluster(zone, actual), namesByCluster(zone, earlier)
 	var refused *multierror.Error
 	for _, c := range slices.Sorted(maps.Keys(now)) {
-		maps.DeleteFunc(lately[c], func(name string, _ bool) bool { return stands[name] }) // it is back
+		maps.DeleteFunc(lately[c], func(name string, _ bool) bool { return stands[name] }) // recreated
 		total, before := len(now[c])+len(lately[c]), len(lately[c])
 		maps.DeleteFunc(now[c], func(name string, _ bool) bool { return stays[name] })
 		if deleted := len(now[c]); deleted > 0 && total >= DeleteCapFloor && (deleted+before)*100 > total*DeleteCapPercent {
@@ -206,7 +201,7 @@ func CheckDeletes(changes []Change, zone string, actual []RecordSet, earlier ...
 	return refused.ErrorOrNil()
 }
 
-// namesByCluster are the names of sets that are of one cluster.
+// namesByCluster ignores sets that span clusters.
 func namesByCluster(zone string, sets []RecordSet) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	for _, s := range index(sets) {
@@ -220,7 +215,7 @@ func namesByCluster(zone string, sets []RecordSet) map[string]map[string]bool {
 	return out
 }
 
-// OneLine is the format of a multierror.Error that is part of another message, or of a log.
+// OneLine is a multierror.ErrorFormatFunc for errors that are embedded in other messages or logs.
 func OneLine(errs []error) string {
 	texts := make([]string, len(errs))
 	for i, err := range errs {
@@ -229,7 +224,7 @@ func OneLine(errs []error) string {
 	return strings.Join(texts, "; ")
 }
 
-// remaining are the sets that the changes leave or make, preconditions aside.
+// remaining applies the changes without checking prerequisites.
 func remaining(actual []RecordSet, changes []Change) []RecordSet {
 	byKey := index(actual)
 	for _, c := range changes {
@@ -242,7 +237,7 @@ func remaining(actual []RecordSet, changes []Change) []RecordSet {
 	return sorted(byKey)
 }
 
-// clusterLabel is the cluster in <pod>.<cluster>.<zone>, empty for names of another shape.
+// clusterLabel parses <pod>.<cluster>.<zone>. It returns "" for other names.
 func clusterLabel(zone, name string) string {
 	below, ok := strings.CutSuffix(Canonical(name), "."+Canonical(zone))
 	if !ok {
@@ -255,7 +250,7 @@ func clusterLabel(zone, name string) string {
 	return cluster
 }
 
-// poolOf are the pool and the cluster in <pool>-<ordinal>.<cluster>.<zone>, empty for names of another shape.
+// poolOf parses <pool>-<ordinal>.<cluster>.<zone>. The pool is "" for other names.
 func poolOf(zone, name string) (pool, cluster string) {
 	pod, _, _ := strings.Cut(name, ".")
 	i := strings.LastIndex(pod, "-")
@@ -265,5 +260,5 @@ func poolOf(zone, name string) (pool, cluster string) {
 	return strings.ToLower(pod[:i]), cluster
 }
 
-// poolIn is how a pool of one cluster stands among clusters: no cluster has a slash in its name.
+// poolIn returns POOL/CLUSTER, which cannot collide with a cluster name.
 func poolIn(pool, cluster string) string { return pool + "/" + cluster }

@@ -14,7 +14,6 @@ import (
 
 const zone = "bank.db.example.com"
 
-// TestKeepUnread: euw1 was not read, so nothing is known of its pods.
 func TestKeepUnread(t *testing.T) {
 	known := []dns.Endpoint{pod("use1", 0, "a", "10.1.0.4"), pod("euw1", 0, "c", "10.2.0.4"), pod("euw2", 0, "d", "10.3.0.4")}
 	actual := dns.Desired(bank(), bankSlots(), known)
@@ -42,8 +41,7 @@ func TestKeepUnreadOfADroppedCluster(t *testing.T) {
 	}
 }
 
-// TestKeepUnreadNeverDeletes: whatever the zone holds and the rest wants, no address
-// in a name of an unread cluster goes, neither there nor from a name that spans clusters.
+// This includes names that span clusters.
 func TestKeepUnreadNeverDeletes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		desired, actual := genZone(t, "desired"), genZone(t, "actual")
@@ -58,7 +56,7 @@ func TestKeepUnreadNeverDeletes(t *testing.T) {
 		for _, n := range names {
 			clusters[n.Name] = n.Clusters()
 		}
-		lost := map[string][]string{} // of the unread cluster: address → where it stood
+		lost := map[string][]string{} // address of the unread cluster → its names
 		for _, s := range actual {
 			if c := clusters[dns.Canonical(s.Name)]; len(c) == 1 && c[0] == unread {
 				for _, v := range s.Values {
@@ -105,7 +103,7 @@ func TestCheckDeletes(t *testing.T) {
 				owner := fmt.Sprintf("bank-%d.use1.%s.", i, zone)
 				actual = append(actual, set(owner, dns.TypeA, 10, "10.0.0.1"), set(owner, dns.TypeAAAA, 10, "fd00::1"))
 				if i >= test.deleted {
-					// Losing one family is no deletion of the name, nor is another address.
+					// Losing an IP family or changing an address does not count as deleting the name.
 					desired = append(desired, set(owner, dns.TypeA, 10, "10.0.0.2"))
 				}
 			}
@@ -121,7 +119,7 @@ func TestCheckDeletes(t *testing.T) {
 	}
 }
 
-// TestRefusedDeletesAreOneLine: what is refused is part of other messages and of tables.
+// The error is embedded in other messages and in tables.
 func TestRefusedDeletesAreOneLine(t *testing.T) {
 	var actual []dns.RecordSet
 	var changes []dns.Change

@@ -6,57 +6,54 @@ import (
 	"strings"
 )
 
-// Provider is a zone that can be read and changed: an existing primary, a cloud's
-// zone, a file. Every implementation passes the contract in dns/dnstest.
+// Provider reads and changes DNS zones, for example on an existing primary server. Every implementation must pass the contract tests in
+// dns/dnstest.
 type Provider interface {
-	// Caps tells what the provider can do; it needs no connection.
+	// Caps returns the provider's capabilities without connecting.
 	Caps() Caps
-	// Read is the whole zone or an error, never a part of it by mistake. A provider that may not read a zone whole
-	// asks for the names that the caller cares for (with their ownership, and whatever stands in their way) and
-	// says so in Snapshot.Blind. DNSSEC's own records (RFC 4034, RFC 5155) are left out: the server makes them.
+	// Read returns the whole zone or an error, never a silently truncated zone. A provider that may not read the whole zone queries the
+	// given names, their ownership records and possible obstacles, and sets Snapshot.Blind. Server-generated DNSSEC records (RFC 4034,
+	// RFC 5155) are omitted.
 	Read(ctx context.Context, zone string, names []string) (Snapshot, error)
-	// Apply makes change sets true, each on its own: one result for every set, in
-	// their order. An error means that nothing is known of any of them: read again.
+	// Apply applies each change set independently and returns one result per set, in order. After an error every outcome is unknown; read
+	// the zone again.
 	Apply(ctx context.Context, zone string, sets []ChangeSet) ([]Result, error)
 }
 
-// Caps are a provider's abilities.
+// Caps lists a provider's capabilities.
 type Caps struct {
-	Atomic        bool // a change set happens whole or not at all
-	Prerequisites bool // a change whose Before no longer holds is refused
+	Atomic        bool // each change set is applied atomically
+	Prerequisites bool // a change is refused if its Before does not match the zone
 	SRV           bool
 	PTR           bool
-	MaxBytes      int // of one message; 0: no limit
+	MaxBytes      int // maximum message size; 0 means no limit
 }
 
-// Snapshot is what a zone held at one moment.
+// Snapshot is a zone's content at one point in time.
 type Snapshot struct {
-	Serial uint32 // of the SOA, serial number arithmetic (RFC 1982)
+	Serial uint32 // SOA serial; compare it as in RFC 1982
 	Sets   []RecordSet
-	// Blind says what could not be seen where the zone was not read whole; empty where it was.
+	// Blind explains what a partial read could not see. It is empty if the whole zone was read.
 	Blind string
 }
 
-// ChangeSet is everything that changes at one owner name; it is never split, so that a
-// name's A, AAAA and ownership records cannot part.
+// ChangeSet holds all changes to one name. It is never split, so the name's A, AAAA and ownership records stay consistent.
 type ChangeSet struct {
 	Name string // canonical
-	// Changes are of sets of the name itself and of its OwnerName, sorted by name and type.
+	// Changes apply to the name and its ownership record, sorted by name and type.
 	Changes []Change
-	// Fresh: the zone held no record at all at the name. A publisher refuses the set with a
-	// *ConflictError where it holds one by now (RFC 2136 §2.4.5).
+	// Fresh means that the name had no records. If it has any by now, the provider returns a *ConflictError (RFC 2136 §2.4.5).
 	Fresh bool
 }
 
-// Result is what became of one change set; Err is a *ConflictError where the zone
-// no longer held what the change was planned on.
+// Result is the outcome of one change set. Err is a *ConflictError if the zone changed after planning.
 type Result struct {
 	Name string
 	Err  error
 }
 
-// ChangeSets groups changes by owner name, that of an ownership record with the name it is about; sets and the
-// changes of each are sorted by name and type.
+// ChangeSets groups changes by name, each ownership record with the name it describes. Sets and their changes are sorted by name and
+// type.
 func ChangeSets(changes []Change) []ChangeSet {
 	changes = slices.Clone(changes)
 	for i := range changes {
@@ -79,7 +76,7 @@ func ChangeSets(changes []Change) []ChangeSet {
 	return sets
 }
 
-// baseName is the name itself, or of an ownership record the name that it is about.
+// baseName returns the name that an ownership record describes. Other names are only canonicalised.
 func baseName(name string) string {
 	if base, ok := ownedName(name); ok {
 		return base
@@ -87,5 +84,5 @@ func baseName(name string) string {
 	return Canonical(name)
 }
 
-// Belongs tells whether a change of the given owner name may be part of the change set.
+// Belongs reports whether name is the set's name or that of its ownership record.
 func (s ChangeSet) Belongs(name string) bool { return baseName(name) == Canonical(s.Name) }

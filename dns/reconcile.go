@@ -8,40 +8,40 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Options change what Reconcile allows.
+// Options relax the safety rules of Reconcile.
 type Options struct {
 	LiftDeleteCap bool
-	TakeOver      []string // names of somebody else that may be overwritten
-	// Forget are regions, clusters and pools that the topology does not have and whose names may go, and zones that it was in before.
+	TakeOver      []string // names owned by others that may be overwritten
+	// Forget lists regions, clusters and pools that are no longer in the topology, and previous DNS zones. Their names may be deleted.
 	Forget []string
-	// Gone are sets that were deleted lately by whoever asks: the delete cap counts them, too.
+	// Gone lists the sets that the caller deleted recently. They count towards the delete cap.
 	Gone []RecordSet
 }
 
-// Obstacle is a wanted name that cannot be published, and why.
+// Obstacle is a desired name that cannot be published, with the reason.
 type Obstacle struct {
 	Name string `json:"name"`
 	Why  string `json:"why"`
 }
 
-// Edit is a name of ours whose records another hand has changed since they were written.
+// Edit is an owned name whose records were modified outside quorate.
 type Edit struct {
 	Name  string      `json:"name"`
-	Found []RecordSet `json:"found"`           // what the zone holds; empty where everything was deleted
-	Stays bool        `json:"stays,omitempty"` // nothing is changed there now, such as while its cluster is not read
+	Found []RecordSet `json:"found"`           // the actual sets; empty if all were deleted
+	Stays bool        `json:"stays,omitempty"` // not corrected in this pass, for example because its cluster is unread
 }
 
-// Reconciliation is what Reconcile found.
+// Reconciliation is the result of Reconcile.
 type Reconciliation struct {
 	Sets      []ChangeSet // sorted by name
 	Obstacles []Obstacle  // sorted by name
-	Edited    []Edit      // sorted by name; the changes put them right, but for those that stay
-	// Kept are the names whose records stay although nothing stands behind them now, sorted: their pods are away,
-	// their cluster could not be read, or the topology does not know it.
+	Edited    []Edit      // sorted by name; Sets corrects them unless Stays is set
+	// Kept lists, sorted, the names that keep their records without a known pod: the pod is missing, or the cluster is unread or not in
+	// the topology.
 	Kept []string
 }
 
-// Changes are those of all sets, ownership records left out, sorted by name and type.
+// Changes returns all changes except those of ownership records, sorted by name and type.
 func (r Reconciliation) Changes() []Change {
 	var out []Change
 	for _, s := range r.Sets {
@@ -55,17 +55,16 @@ func (r Reconciliation) Changes() []Change {
 	return out
 }
 
-// Reconcile is what to change so that a zone holds what is wanted, within every policy:
+// Reconcile returns the changes that bring a zone to its desired state, within these rules:
 //
-//   - Only names that carry our Ownership are changed, and of them only the types that quorate makes.
-//   - A name beside a CNAME, below a DNAME or a delegation, or with more than MaxSet records of a type, is an Obstacle.
-//   - So is one that a wildcard would answer for whenever it is missing, or that would keep a wildcard from answering for names of others.
-//   - A cluster that was not read or is not in the topology keeps its records, as a pool does, and so does a declared
-//     name whose pod is away.
-//   - Deletes are capped for each cluster (DeleteCapPercent).
+//   - Only names with our Ownership are changed, and only the record types that quorate manages.
+//   - A name with a CNAME, below a DNAME or delegation, or with more than MaxRecordsPerSet records of a type is an Obstacle.
+//   - So is a name that a wildcard would match when it is missing, or that would stop a wildcard from matching other names.
+//   - Unread or unknown clusters and pools keep their records, as does a declared name whose pod is missing.
+//   - Deletes are capped per cluster (DeleteCapPercent).
 //
-// Every change is conditional on what the snapshot holds. The error holds all problems together:
-// names that cannot be published at all (CheckName, names outside of the zone), and each *DeleteCapError.
+// Every change is conditional on the snapshot. The error lists all names that are invalid (CheckName) or outside the zone, or else every
+// *DeleteCapError.
 func Reconcile(w Wanted, actual Snapshot, o Options) (Reconciliation, error) {
 	if err := w.check(); err != nil {
 		return Reconciliation{}, err
@@ -86,21 +85,21 @@ func Reconcile(w Wanted, actual Snapshot, o Options) (Reconciliation, error) {
 	return out, nil
 }
 
-// reconciler holds what a zone has against what is wanted.
+// reconciler compares a zone's actual records with the desired ones.
 type reconciler struct {
 	w            Wanted
 	have         map[setKey]RecordSet
 	used         map[string]bool      // names with any record
-	owners       map[string]Ownership // names of this deployment, with records or without
-	open         map[string]bool      // wanted names that may be published
+	owners       map[string]Ownership // names owned by this deployment, even if they have no records
+	open         map[string]bool      // desired names without an obstacle
 	obstacles    []Obstacle
 	takeOver     []string
 	forget       []string
-	home         string            // the mark of the deployment's zone
-	givenUp      []string          // those of zones that may be forgotten
-	unread       []string          // clusters, and pools in clusters (see poolIn), whose records stay: not read, or not known
-	unknownPools map[string]string // replicas' names of pools that the topology does not have, each with its pool
-	blind        bool              // the zone was not read whole: what else exists in it is not known
+	home         string
+	givenUp      []string
+	unread       []string          // unread or unknown clusters and pools (see poolClusterKey), whose records are kept
+	unknownPools map[string]string // replica name → poolClusterKey, for pools that are not in the topology
+	blind        bool
 }
 
 func newReconciler(w Wanted, actual Snapshot, o Options) *reconciler {
@@ -117,7 +116,7 @@ func newReconciler(w Wanted, actual Snapshot, o Options) *reconciler {
 	for key, set := range r.have {
 		r.used[key.Name] = true
 		name, ok := ownedName(key.Name)
-		if !ok || key.Type != TypeTXT || len(set.Values) != 1 { // two hands at one name: nobody's for sure
+		if !ok || key.Type != TypeTXT || len(set.Values) != 1 { // with several ownership values, the owner is ambiguous
 			continue
 		}
 		if owner, ours := ParseOwnership(set.Values[0]); ours && owner.Deployment == w.Deployment && r.writes(name, owner) {
@@ -129,8 +128,8 @@ func newReconciler(w Wanted, actual Snapshot, o Options) *reconciler {
 	return r
 }
 
-// unknown are the clusters, and pools in clusters, that our records tell of and the topology does not have. Services may be written before
-// the names that they point to.
+// unknown returns the clusters and pools that appear in our records but not in the topology. It includes SRV targets, because SRV records
+// can be written before their targets.
 func (r *reconciler) unknown() (clusters []string) {
 	for name, owner := range r.owners {
 		if pool := r.unknownPool(name); pool != "" {
@@ -146,7 +145,7 @@ func (r *reconciler) unknown() (clusters []string) {
 	return slices.DeleteFunc(slices.Compact(clusters), func(c string) bool { return c == "" || r.knows(c) })
 }
 
-// unknownPool is the pool of a replica's name, in its cluster, where the topology does not have it; empty for other names.
+// unknownPool returns the poolClusterKey of a replica name whose pool is not in the topology, or "".
 func (r *reconciler) unknownPool(name string) string {
 	pool, cluster := poolOf(r.w.home(), name)
 	if pool == "" || r.knows(pool) || r.isGivenUp(r.owners[name]) {
@@ -155,18 +154,17 @@ func (r *reconciler) unknownPool(name string) string {
 	return poolIn(pool, cluster)
 }
 
-// knows tells whether the topology has the region, cluster or pool, or the user says that it is gone.
+// knows reports whether a region, cluster or pool is in the topology or in Options.Forget.
 func (r *reconciler) knows(place string) bool {
 	return slices.Contains(r.w.Places, place) || slices.Contains(r.forget, place)
 }
 
-// mayGo tells whether a name that is not wanted may be deleted: not where it is of a region, cluster or pool that the
-// topology does not have.
+// mayGo reports whether a name that is no longer desired may be deleted. Names of unknown regions, clusters and pools are kept.
 func (r *reconciler) mayGo(name string) bool {
 	if r.isGivenUp(r.owners[name]) {
 		return true
 	}
-	if r.w.Forward != "" { // an address that replicas of several clusters had, see KeepUnread
+	if r.w.Forward != "" { // replicas of several clusters may have used the address; see PreserveUnreadClusters
 		return !slices.ContainsFunc(r.have[setKey{name, TypePTR}].Values, func(v string) bool { return r.unknownPool(v) != "" })
 	}
 	below := strings.TrimSuffix(name, "."+Canonical(r.w.Zone))
@@ -174,7 +172,7 @@ func (r *reconciler) mayGo(name string) bool {
 	return (r.knows(place) || strings.HasPrefix(place, "_") || strings.HasPrefix(place, "join-")) && r.unknownPools[name] == ""
 }
 
-// findObstacles sorts the wanted names into those that may be published and obstacles.
+// findObstacles divides the desired names into publishable ones and obstacles.
 func (r *reconciler) findObstacles() {
 	zone := newSurroundings(r.have)
 	names := map[string][]RecordSet{}
@@ -196,13 +194,12 @@ func (r *reconciler) findObstacles() {
 	slices.SortFunc(r.obstacles, func(a, b Obstacle) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// mayWrite tells whether the name is ours, or nobody's, or was given to us.
+// mayWrite reports whether the name is owned by us, is unused, or may be overwritten.
 func (r *reconciler) mayWrite(name string) bool {
 	_, ours := r.owners[name]
 	return ours || !r.used[name] && !r.used[OwnerName(name)] || slices.Contains(r.takeOver, name)
 }
 
-// whose says who holds a name that is not ours.
 func (r *reconciler) whose(name string) string {
 	set, ok := r.have[setKey{OwnerName(name), TypeTXT}]
 	if !ok {
@@ -222,7 +219,7 @@ func (r *reconciler) whose(name string) string {
 		", ") + "). Delete the TXT record, or re-run with --overwrite to replace it"
 }
 
-// managed are the sets in the zone that are ours to change, each with the cluster whose truth it is.
+// managed returns the actual sets that may be changed, each with its cluster.
 func (r *reconciler) managed() []RecordSet {
 	var out []RecordSet
 	for key, set := range r.have {
@@ -238,8 +235,8 @@ func (r *reconciler) managed() []RecordSet {
 	return sorted(index(out))
 }
 
-// diff is what differs, but for declared names whose pods are away: negative answers of a zone that is not ours
-// may be cached for long, so a name is kept through a restart.
+// diff returns the allowed changes. A name is kept while its pod restarts, because an external zone's negative answers can be cached for
+// a long time.
 func (r *reconciler) diff() []Change {
 	var wanted []RecordSet
 	has := map[string]bool{}
@@ -259,7 +256,7 @@ func (r *reconciler) blocked(name string) bool {
 	return slices.ContainsFunc(r.obstacles, func(o Obstacle) bool { return o.Name == name })
 }
 
-// away are the names for which nothing is wanted now, though they have replicas that stay: their pods will be back.
+// away returns the names that have no desired records now, but have replicas that are not being removed.
 func (r *reconciler) away(has map[string]bool) map[string]bool {
 	away := map[string]bool{}
 	for _, n := range r.w.Names {

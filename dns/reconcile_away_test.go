@@ -7,8 +7,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// While all pods of a region are away their names stay, and so does where the region's replicas are discovered: a
-// negative answer may be cached for long.
+// A region without pods keeps its names and SRV records, because negative answers can be cached for a long time.
 func TestReconcileKeepsServicesOfAwayPods(t *testing.T) {
 	zone := published(t, allPods())
 	if got := summary(reconcile(t, wanted(allPods()[2:]), zone, dns.Options{})); strings.Contains(got, "delete") {
@@ -23,8 +22,7 @@ func TestReconcileKeepsServicesOfAwayPods(t *testing.T) {
 	}
 }
 
-// A name of a cluster that was not read is not touched, its ownership record neither, though something is known of the
-// cluster from before: an edit by hand would look like ours from then on.
+// Updating the ownership record of an unread cluster would make an external edit look like ours.
 func TestReconcileLeavesOwnershipOfUnread(t *testing.T) {
 	zone := published(t, allPods())
 	edit(zone, "bank-0.use1.bank.db.example.com.", dns.TypeA, "192.0.2.66")
@@ -38,8 +36,7 @@ func TestReconcileLeavesOwnershipOfUnread(t *testing.T) {
 	}
 }
 
-// What stays of a cluster that was not read counts for the size of a set that spans clusters: rather nothing than a set
-// that servers refuse.
+// Making no change is better than writing a set that servers reject.
 func TestReconcileCountsWhatStays(t *testing.T) {
 	topology := bank()
 	topology.Spec.Regions[1].Clusters[0].Replicas = 60
@@ -59,7 +56,7 @@ func TestReconcileCountsWhatStays(t *testing.T) {
 	}
 }
 
-// An address that replicas of two clusters had loses its PTR record once nobody has it, and not while a cluster is unread.
+// A PTR record shared by two clusters is deleted once no pod has the address, but not while a cluster is unread.
 func TestReconcileDeletesSharedReverseNames(t *testing.T) {
 	both := []dns.Endpoint{pod("use1", 0, "a", "10.1.0.4"), pod("euw1", 0, "c", "10.1.0.4")}
 	sets := made(t, nil, reconcile(t, in10(wanted(both)), nil, dns.Options{}))

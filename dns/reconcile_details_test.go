@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A seed name beyond those that there are goes, as does the name of a declared replica that a plan retires.
 func TestReconcileDeletesWhatIsOver(t *testing.T) {
 	zone := append(published(t, allPods()), ours("join-7.bank.db.example.com.", "", "10.1.0.4")...)
 	w := wanted(slices.Delete(allPods(), 1, 2))
@@ -23,11 +22,11 @@ func TestReconcileDeletesWhatIsOver(t *testing.T) {
 	}
 }
 
-// A seed name that passes from a replica with two families to another cluster's with one is that cluster's from then on.
+// The seed moves from a dual-stack replica to a single-stack replica in another cluster.
 func TestReconcilePassesSeedsOn(t *testing.T) {
 	zone := published(t, allPods())
 	slots := bankSlots()
-	slots[1] = id("use1", 0) // was euw1's
+	slots[1] = id("use1", 0) // previously in euw1
 	after := made(t, zone, reconcile(t, dns.WantedOf(bank(), slots, allPods(), nil, sqlPort), zone, dns.Options{}))
 	if got := table(after); !strings.Contains(got,
 		`_owner.join-1.bank.db.example.com. 60 TXT "v1;tool=quorate;deployment=bank;zone=70a8c851;cluster=use1;`) {
@@ -35,7 +34,7 @@ func TestReconcilePassesSeedsOn(t *testing.T) {
 	}
 }
 
-// An edit at a name that cannot be published now is not taken for ours: its ownership goes on telling what was written.
+// The ownership hash must not adopt an external edit at a name that cannot be published.
 func TestReconcileLeavesOwnershipOfObstacles(t *testing.T) {
 	const host = "bank-0.use1.bank.db.example.com."
 	zone := published(t, allPods())
@@ -47,7 +46,6 @@ func TestReconcileLeavesOwnershipOfObstacles(t *testing.T) {
 	}
 }
 
-// The same where the obstacle is how many records would come together.
 func TestReconcileLeavesOwnershipOfLargeSets(t *testing.T) {
 	topology := bank()
 	topology.Spec.Regions[1].Clusters[0].Replicas, topology.Spec.Regions[1].Clusters[1].Replicas = 60, 60
@@ -64,7 +62,6 @@ func TestReconcileLeavesOwnershipOfLargeSets(t *testing.T) {
 	}
 }
 
-// PTR records go with every restart, however many.
 func TestReconcileDoesNotCapReverseNames(t *testing.T) {
 	zone := made(t, nil, reconcile(t, in10(wanted(podsOf("use1", 12, 1))), nil, dns.Options{}))
 	if got := summary(reconcile(t, in10(wanted(nil)), zone, dns.Options{})); strings.Count(got, "delete ") != 12 {
@@ -72,12 +69,11 @@ func TestReconcileDoesNotCapReverseNames(t *testing.T) {
 	}
 }
 
-// TestKeepUnreadOfSharedNames: what of a name that spans clusters may be changed while euw1 is not read.
 func TestKeepUnreadOfSharedNames(t *testing.T) {
 	const region, service = "europe-west1.bank.db.example.com.", "_sql._tcp.europe-west1.bank.db.example.com."
 	held := []dns.RecordSet{
 		set("bank-0.euw2.bank.db.example.com.", dns.TypeA, 15, "10.3.0.4"),
-		set(region, dns.TypeA, 15, "10.2.0.4", "10.3.0.4"), // the own name of 10.2.0.4 was deleted by somebody
+		set(region, dns.TypeA, 15, "10.2.0.4", "10.3.0.4"), // the replica name of 10.2.0.4 was deleted externally
 		set(service, dns.TypeSRV, 30, "0 100 1 bank-0.euw1.bank.db.example.com.", "0 100 1 bank-0.euw2.bank.db.example.com.",
 			"0 100 1 elsewhere.net."),
 	}
@@ -87,7 +83,7 @@ func TestKeepUnreadOfSharedNames(t *testing.T) {
 	}
 	tests := map[string]struct {
 		change dns.Change
-		want   string // action, lifetime, values; empty: nothing changes
+		want   string // action, TTL and values; empty for no change
 	}{
 		"an unknown address is kept": {change(dns.Update, region, dns.TypeA, 15, "10.3.0.9"), "update 15 [10.2.0.4 10.3.0.9]"},
 		"partial removal":            {change(dns.Delete, region, dns.TypeA, 0), "update 15 [10.2.0.4]"},
@@ -110,7 +106,7 @@ func TestKeepUnreadOfSharedNames(t *testing.T) {
 	}
 }
 
-// A cluster that has no replica any more, and no pod, has no address: its own name and its region's go with the last one.
+// The cluster and region names are deleted with the last replica.
 func TestReconcileDeletesNamesOfEmptyClusters(t *testing.T) {
 	zone := published(t, allPods())
 	empty := bank()
@@ -124,8 +120,7 @@ func TestReconcileDeletesNamesOfEmptyClusters(t *testing.T) {
 	}
 }
 
-// A plan that takes every replica of a cluster away takes the names of the cluster, its region and its services as
-// well: none counts for the cap.
+// The exemption includes the cluster, region and SRV names.
 func TestReconcileRetiresClusters(t *testing.T) {
 	full, empty := bank(), bank()
 	full.Spec.Regions[0].Clusters[0].Replicas, empty.Spec.Regions[0].Clusters[0].Replicas = 6, 0
@@ -145,7 +140,7 @@ func TestReconcileRetiresClusters(t *testing.T) {
 	}
 	w.Retired = retired
 	reconcile(t, w, zone, dns.Options{})
-	empty.Spec.Regions[0].Clusters[0].Leaves = true // and nobody knows which replicas it had
+	empty.Spec.Regions[0].Clusters[0].Leaves = true // its replicas are unknown
 	for _, s := range made(t, zone, reconcile(t, dns.WantedOf(empty, nil, rest, nil, ports...), zone, dns.Options{})) {
 		if strings.Contains(s.Name+strings.Join(s.Values, " "), "use1") || strings.Contains(s.Name, "us-east1") {
 			t.Errorf("%s %s %v of a removed cluster remains", s.Name, s.Type, s.Values)

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Two deployments may have one name and two zones below the one that a server has: neither touches the other's names.
-// A zone that is given up is cleared by name.
+// Two deployments with the same name in sibling zones do not touch each other's records, unless the other zone is forgotten explicitly.
 func TestReconcileLeavesNamesOfOtherZones(t *testing.T) {
 	staging := slices.Concat(
 		ours("bank-0.use1.staging.db.example.com.", "use1", "10.7.0.1"),
@@ -33,7 +32,7 @@ func TestReconcileLeavesNamesOfOtherZones(t *testing.T) {
 	}
 }
 
-// An edit is put right only while the name is ours: who edits it and then takes its ownership record away keeps what he wrote.
+// An external edit is not reverted if the ownership record is deleted after planning.
 func TestReconcileConfirmsOwnership(t *testing.T) {
 	const host = "bank-0.use1.bank.db.example.com."
 	zone := published(t, allPods())
@@ -51,7 +50,7 @@ func TestReconcileConfirmsOwnership(t *testing.T) {
 	}
 }
 
-// The zone of the one may lie in that of the other, whose clusters may be called the same.
+// The deployment in the nested zone can have the same cluster names.
 func TestReconcileLeavesNamesOfZonesWithin(t *testing.T) {
 	for _, inner := range []string{"staging.bank.db.example.com.", "a.staging.bank.db.example.com."} {
 		zone := slices.Concat(
@@ -61,7 +60,7 @@ func TestReconcileLeavesNamesOfZonesWithin(t *testing.T) {
 			ours("join-0."+inner, "use1", "10.7.0.1"), ours("_sql._tcp."+inner, "use1"), ours("_sql._tcp.us-east1."+inner, "use1"),
 			ours("_sql._tcp.europe-west1."+inner, ""),
 		)
-		for i, s := range zone { // an SRV set for each service
+		for i, s := range zone { // add an SRV set for each SRV ownership record
 			if service, ok := strings.CutPrefix(s.Name, "_owner._sql."); ok && strings.HasSuffix(s.Name, inner) {
 				sets := []dns.RecordSet{set("_sql."+service, dns.TypeSRV, 30, "0 100 26257 bank-0.use1."+inner)}
 				owner, _ := dns.ParseOwnership(s.Values[0])
@@ -76,7 +75,6 @@ func TestReconcileLeavesNamesOfZonesWithin(t *testing.T) {
 	}
 }
 
-// Nor do they touch one another's names in a reverse zone that both write into.
 func TestReconcileLeavesPointersToOtherZones(t *testing.T) {
 	theirs := []dns.RecordSet{set("1.0.7.10.in-addr.arpa.", dns.TypePTR, 15, "bank-0.use1.staging.db.example.com.")}
 	owner := dns.Ownership{Deployment: "bank", Zone: dns.ZoneMark("staging.db.example.com"), Cluster: "use1", Hash: dns.HashSets(theirs)}
@@ -100,7 +98,7 @@ func TestReconcileLeavesPointersToOtherZones(t *testing.T) {
 	}
 }
 
-// A PTR record of a cluster that was not read stays, also where a pod of another cluster has the address by now.
+// The record is kept even if a pod in another cluster now has the address.
 func TestReconcileKeepsPointersOfUnread(t *testing.T) {
 	tests := map[string]struct{ before, after []dns.Endpoint }{
 		"its own": {
@@ -127,7 +125,6 @@ func TestReconcileKeepsPointersOfUnread(t *testing.T) {
 	}
 }
 
-// TestReconcileOddities: what may stand in a zone that no one of ours would write.
 func TestReconcileOddities(t *testing.T) {
 	const host = "bank-0.use1.bank.db.example.com."
 	text := func(values ...string) dns.RecordSet { return set(dns.OwnerName(host), dns.TypeTXT, 60, values...) }
@@ -135,7 +132,7 @@ func TestReconcileOddities(t *testing.T) {
 	tests := []struct {
 		name string
 		zone []dns.RecordSet
-		want string // of the summary, reasons of obstacles aside
+		want string // substring of the formatted plan
 	}{
 		{"a DNAME at the name hides its ownership", []dns.RecordSet{set(host, dns.TypeDNAME, 60, "elsewhere.net.")}, "obstacle " + host},
 		{
@@ -178,7 +175,7 @@ func TestReconcileOddities(t *testing.T) {
 	golden.Assert(t, said.String(), "obstacles-odd.golden")
 }
 
-// An ownership record that does not belong to any name we would write, however it came there, gives us nothing.
+// An ownership record at a name that quorate would never write grants no ownership.
 func TestReconcileIgnoresForgedOwnership(t *testing.T) {
 	var zone []dns.RecordSet
 	for _, name := range []string{
@@ -193,7 +190,6 @@ func TestReconcileIgnoresForgedOwnership(t *testing.T) {
 	}
 }
 
-// TestCheckDeletesCountsEarlierOnes: the cap holds over several passes, in which a cluster's names become fewer.
 func TestCheckDeletesCountsEarlierOnes(t *testing.T) {
 	names := func(from, to int) (sets []dns.RecordSet, changes []dns.Change) {
 		for i := from; i < to; i++ {

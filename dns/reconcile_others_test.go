@@ -8,25 +8,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// in10 is what a deployment wants of a reverse zone that others write into as well.
+// in10 returns the desired state of 10.in-addr.arpa.
 func in10(w dns.Wanted) dns.Wanted {
 	return w.InReverse([]string{"10.in-addr.arpa."})["10.in-addr.arpa."]
 }
 
-// in is the bank in another zone, with a pod of its own.
+// in returns the bank deployment in another zone, with different pods.
 func in(zone string) dns.Wanted {
 	other := bank()
 	other.Spec.DNS.Zone = zone
 	return dns.WantedOf(other, bankSlots(), []dns.Endpoint{pod("use1", 0, "x", "10.7.0.1"), pod("use1", 1, "y", "10.7.0.2")}, nil, sqlPort)
 }
 
-// TestReconcileLeavesDeploymentsOfTheSameName: whatever the zones are called, within one another or after a cluster.
+// The zones can be nested, or named after a cluster.
 func TestReconcileLeavesDeploymentsOfTheSameName(t *testing.T) {
 	mine := wanted(allPods())
 	for _, zone := range []string{"staging.bank.db.example.com", "use1.bank.db.example.com", "staging.example.net"} {
 		theirs := in(zone)
 		pointers := made(t, nil, reconcile(t, in10(theirs), nil, dns.Options{}))
-		for i := range pointers { // and somebody edits them
+		for i := range pointers { // simulate an external edit
 			if pointers[i].Type == dns.TypePTR {
 				pointers[i].TTL = 3600
 			}
@@ -35,7 +35,7 @@ func TestReconcileLeavesDeploymentsOfTheSameName(t *testing.T) {
 			t.Errorf("changes to PTR records into %s:\n%s", zone, got)
 		}
 		if zone == "staging.example.net" {
-			continue // no server has both in one zone
+			continue // the two have no common parent zone
 		}
 		for _, both := range [][2]dns.Wanted{{mine, theirs}, {theirs, mine}} {
 			held := made(t, nil, reconcile(t, both[0], nil, dns.Options{}))
@@ -47,7 +47,7 @@ func TestReconcileLeavesDeploymentsOfTheSameName(t *testing.T) {
 	}
 }
 
-// TestReconcileForgetsAZone: nothing is left of a zone that was given up, in reverse zones neither, whether the pods are there or not.
+// This includes PTR records, with or without pods.
 func TestReconcileForgetsAZone(t *testing.T) {
 	for _, old := range []string{"old.example.com", "old.bank.db.example.com"} {
 		o := dns.Options{Forget: []string{old}, LiftDeleteCap: true}
@@ -64,8 +64,7 @@ func TestReconcileForgetsAZone(t *testing.T) {
 	}
 }
 
-// TestReconcileKeepsWhatANewerTopologyHas: a region of one cluster, and a pool, its addresses in the names of its
-// cluster and region included.
+// An unknown region or pool keeps its records, including the pool's addresses under the cluster and region names.
 func TestReconcileKeepsWhatANewerTopologyHas(t *testing.T) {
 	renamed := bank()
 	renamed.Spec.Regions[0].Name = "us-east4"
@@ -99,7 +98,7 @@ func TestReconcileKeepsWhatANewerTopologyHas(t *testing.T) {
 	}
 }
 
-// A StatefulSet for each zone has no replica where a cluster has fewer than zones; one that is still or already there has its name.
+// A per-zone StatefulSet has no replicas if the cluster has fewer replicas than zones, but an existing pod still gets a name.
 func TestDesiredOfAPoolWithoutReplicas(t *testing.T) {
 	b := bank()
 	b.Spec.Regions[0].Clusters[0].Replicas = 0

@@ -6,13 +6,12 @@ import (
 	"strings"
 )
 
-// ownership are the changes of ownership records that go with the changes of names: a name that has records
-// afterwards has one that tells of them, and one without has none.
+// ownership returns the changes that give each name an up-to-date ownership record, or delete it if the name has no records left.
 func (r *reconciler) ownership(changes []Change) []Change {
 	after := r.setsAfter(changes)
 	clusters := map[string]string{}
 	for _, c := range changes {
-		if _, known := clusters[c.Name]; !known || c.Action != Delete { // what goes may have been another cluster's
+		if _, known := clusters[c.Name]; !known || c.Action != Delete { // a deleted set may have belonged to another cluster
 			clusters[c.Name] = c.Cluster
 		}
 	}
@@ -27,15 +26,15 @@ func (r *reconciler) ownership(changes []Change) []Change {
 			want = []string{Ownership{Deployment: r.w.Deployment, Zone: r.home, Cluster: cluster, Hash: HashSets(sets)}.Text()}
 		}
 		c := r.ownerChange(name, want)
-		if differs := !slices.Equal(c.Before, want); differs || changed { // also where an edit is put right: the name must still be ours
+		// even unchanged, it is a prerequisite: the name must still be ours
+		if differs := !slices.Equal(c.Before, want); differs || changed {
 			out = append(out, c)
 		}
 	}
 	return out
 }
 
-// touched are the names whose ownership may be written: those that change, and ours that stand as they are wanted.
-// Those of clusters that were not read are let alone.
+// touched returns the changed names, plus owned names that are publishable or empty, except those of unread clusters.
 func (r *reconciler) touched(changes []Change) []string {
 	var names []string
 	for _, c := range changes {
@@ -50,7 +49,7 @@ func (r *reconciler) touched(changes []Change) []string {
 	return slices.Compact(names)
 }
 
-// ownerChange turns the ownership record of the name into the wanted one, or none.
+// ownerChange returns the change that sets a name's ownership record, or deletes it if want is empty.
 func (r *reconciler) ownerChange(name string, want []string) Change {
 	have := r.have[setKey{OwnerName(name), TypeTXT}].Values
 	c := Change{Name: OwnerName(name), Type: TypeTXT, Before: have, After: want, TTL: OwnerTTL}
@@ -65,7 +64,6 @@ func (r *reconciler) ownerChange(name string, want []string) Change {
 	return c
 }
 
-// setsAfter are the sets of each name once the changes are made.
 func (r *reconciler) setsAfter(changes []Change) map[string][]RecordSet {
 	after := map[string][]RecordSet{}
 	for _, s := range remaining(r.managed(), changes) {
@@ -74,7 +72,7 @@ func (r *reconciler) setsAfter(changes []Change) map[string][]RecordSet {
 	return after
 }
 
-// edited are the names of ours that do not hold what was written there last.
+// edited returns the owned names whose records do not match their ownership hash.
 func (r *reconciler) edited(changes []ChangeSet) []Edit {
 	found := r.setsAfter(nil)
 	changed := map[string]bool{}
@@ -91,7 +89,7 @@ func (r *reconciler) edited(changes []ChangeSet) []Edit {
 	return out
 }
 
-// kept are the names of ours with records that are not wanted and stay.
+// kept returns the owned names that are not desired but keep their records.
 func (r *reconciler) kept(changes []Change) []string {
 	wanted, changed := map[string]bool{}, map[string]bool{}
 	for _, s := range r.w.Sets {
@@ -110,14 +108,12 @@ func (r *reconciler) kept(changes []Change) []string {
 	return out
 }
 
-// counting are the sets of which the delete cap takes a share: those of ours that last longer than a pod. A PTR
-// record goes with every restart.
+// counting excludes PTR records, which are deleted on every pod restart.
 func (r *reconciler) counting() []RecordSet {
 	return slices.DeleteFunc(r.managed(), func(s RecordSet) bool { return s.Type == TypePTR })
 }
 
-// counted are the changes that the delete cap counts: a reviewed plan's scale-in is exempt, with the names of a cluster
-// and its services, which go with the last replica alone.
+// counted excludes a planned scale-down or cluster removal, including the cluster and SRV names that are deleted with the last replica.
 func (r *reconciler) counted(changes []Change) []Change {
 	names, clusters := map[string]bool{}, map[string]bool{}
 	for _, id := range r.w.Retired {
@@ -129,22 +125,21 @@ func (r *reconciler) counted(changes []Change) []Change {
 	})
 }
 
-// awayTargets tells the delete of an SRV set of which every target is a name that is kept while its pod is away: the
-// set is kept with them.
+// awayTargets reports whether a change deletes an SRV set whose targets are all waiting for pods. Such a set is kept with its targets.
 func awayTargets(c Change, away map[string]bool) bool {
 	return c.Action == Delete && c.Type == TypeSRV &&
 		!slices.ContainsFunc(c.Before, func(v string) bool { return !away[target(v)] })
 }
 
-// writes tells whether this deployment wrote a name whose ownership bears its own name. Another one, of another zone below the same
-// one of the server, may be called the same; zones that were given up count as our own.
+// writes reports whether an ownership record with our deployment name is really ours: a deployment in another zone can have the same
+// name. Forgotten zones count as ours.
 func (r *reconciler) writes(name string, owner Ownership) bool {
 	holds := func(zone string) bool { return Within(name, zone) && name != Canonical(zone) }
 	return CheckName(name) == nil && (owner.Zone == r.home || r.isGivenUp(owner)) &&
 		(holds(r.w.Zone) || slices.ContainsFunc(r.forget, holds))
 }
 
-// isGivenUp tells whether the name was written while the deployment was in a zone that may be forgotten.
+// isGivenUp reports whether the ownership was written for a zone in Options.Forget.
 func (r *reconciler) isGivenUp(o Ownership) bool {
 	return slices.Contains(r.givenUp, o.Zone)
 }

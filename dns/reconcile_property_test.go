@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestReconcileProperties: whatever stands in the zone and whatever is known, foreign sets and those of clusters that were not
-// read survive, one pass is enough, and what was wanted of clusters that were read is there.
+// For any zone, records of other owners and of unread clusters survive, and one pass publishes the desired records of the other clusters.
 func TestReconcileProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone := genOthers(t)
@@ -44,7 +43,7 @@ func TestReconcileProperties(t *testing.T) {
 	})
 }
 
-// genOthers is a zone with records of others, some at names that will be wanted.
+// genOthers puts some records at desired names.
 func genOthers(t *rapid.T) []dns.RecordSet {
 	var zone []dns.RecordSet
 	for _, n := range append(dns.Names(bank(), bankSlots()), dns.Name{Name: "www.bank.db.example.com."}) {
@@ -76,7 +75,6 @@ func genPods(t *rapid.T, label string) []dns.Endpoint {
 	return pods
 }
 
-// checkOthers: nothing of others changed, and nothing of a cluster that was not read.
 func checkOthers(t *rapid.T, before, after []dns.RecordSet, unread []string) {
 	for _, s := range before {
 		name, isOwner := strings.CutPrefix(s.Name, "_owner.")
@@ -94,7 +92,7 @@ func checkOthers(t *rapid.T, before, after []dns.RecordSet, unread []string) {
 	}
 }
 
-// checkWanted: every wanted set that nothing stands in the way of and that is of read clusters alone is there as wanted.
+// checkWanted skips blocked names and sets that can involve unread clusters.
 func checkWanted(t *rapid.T, w dns.Wanted, after []dns.RecordSet, plan dns.Reconciliation) {
 	blocked := map[string]bool{}
 	for _, o := range plan.Obstacles {
@@ -105,7 +103,7 @@ func checkWanted(t *rapid.T, w dns.Wanted, after []dns.RecordSet, plan dns.Recon
 			continue
 		}
 		if name := dns.Canonical(s.Name); s.Cluster != "" && !strings.Contains(name, s.Cluster) && len(w.Unread) > 0 {
-			continue // a region's or a seed's name, behind which an unread cluster may stand too
+			continue // a region or seed name can include an unread cluster
 		}
 		if !slices.ContainsFunc(after, func(a dns.RecordSet) bool {
 			return a.Name == dns.Canonical(s.Name) && a.Type == s.Type && slices.Equal(a.Values, s.Values)

@@ -34,7 +34,6 @@ func TestReconcilePublishes(t *testing.T) {
 	}
 }
 
-// TestReconcileCases: what is done, and what is left alone, where others wrote into the zone or something cannot be seen.
 func TestReconcileCases(t *testing.T) {
 	const host = "bank-0.use1.bank.db.example.com."
 	without := func(sets []dns.RecordSet, name string, types ...dns.Type) []dns.RecordSet {
@@ -46,7 +45,7 @@ func TestReconcileCases(t *testing.T) {
 		zone    func([]dns.RecordSet) []dns.RecordSet
 		wanted  dns.Wanted
 		options dns.Options
-		want    string // lines of the summary that there must be, reasons of obstacles aside; a leading ! forbids the text
+		want    string // expected substrings of the formatted plan, one per line; a leading ! forbids one
 	}
 	add := func(more ...dns.RecordSet) func([]dns.RecordSet) []dns.RecordSet {
 		return func(sets []dns.RecordSet) []dns.RecordSet { return append(slices.Clone(sets), more...) }
@@ -123,7 +122,7 @@ func TestReconcileCases(t *testing.T) {
 			},
 			wanted: wanted(moved), want: "update us-east1.bank.db.example.com. 10.1.0.4,10.1.0.5,10.7.0.1 → 10.1.0.5,10.1.0.9,10.7.0.1",
 		},
-		{ // whose names are not written yet
+		{ // its targets are not written yet
 			name: "a service of a newer topology",
 			zone: func(s []dns.RecordSet) []dns.RecordSet {
 				for i, service := range s {
@@ -203,7 +202,6 @@ func TestReconcileCases(t *testing.T) {
 	golden.Assert(t, said.String(), "obstacles.golden")
 }
 
-// obstaclesAt are the reasons why a name cannot be published in a case, a line each.
 func obstaclesAt(name, test string, plan dns.Reconciliation) string {
 	var b strings.Builder
 	for _, o := range plan.Obstacles {
@@ -234,7 +232,7 @@ func TestReconcileFresh(t *testing.T) {
 	}
 }
 
-// TestReconcileDeleteCap: twelve replicas of a cluster that are declared no longer, and have no pods.
+// Twelve replicas of one cluster are no longer declared and have no pods.
 func TestReconcileDeleteCap(t *testing.T) {
 	var zone []dns.RecordSet
 	var retired []regions.ReplicaID
@@ -265,7 +263,7 @@ func TestReconcileRefusesNames(t *testing.T) {
 	if !ok || outside.Name != "bank-0.elsewhere.net." || !strings.Contains(err.Error(), "*.bank.db.example.com.") {
 		t.Errorf("got %v, want both names", err)
 	}
-	// 247 characters fit, but not with "_owner." before them.
+	// 247 characters are valid, but not with the "_owner." prefix.
 	long := strings.Repeat(strings.Repeat("a", 56)+".", 4) + "bank.db.example.com"
 	w = wanted(allPods())
 	w.Sets = append(w.Sets, set(long+".", dns.TypeA, 5, "10.0.0.1"))

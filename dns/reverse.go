@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// ReverseName is the name under which an address is looked up: in-addr.arpa (RFC 1035 §3.5) or
-// ip6.arpa (RFC 3596 §2.5).
+// ReverseName returns an address's name under in-addr.arpa (RFC 1035 §3.5) or ip6.arpa (RFC 3596 §2.5).
 func ReverseName(ip netip.Addr) string {
 	ip = ip.Unmap()
 	var name strings.Builder
@@ -22,10 +21,8 @@ func ReverseName(ip netip.Addr) string {
 	return name.String() + "ip6.arpa."
 }
 
-// Reverse are the PTR sets of the replicas among the sets of a topology's zone, by the reverse zone that holds them. Only
-// names <pod>.<cluster>.<zone> count, so that every address has one PTR record; an address outside of
-// the reverse zones has none, and the longest zone that encloses it takes it. The zones are those that are delegated
-// to the user: quorate never guesses one.
+// Reverse returns the PTR sets for the replica names (<pod>.<cluster>.<zone>) in sets, keyed by the longest enclosing reverse zone.
+// Addresses outside reverseZones get no PTR record; quorate never guesses a reverse zone.
 func Reverse(sets []RecordSet, zone string, reverseZones []string) map[string][]RecordSet {
 	out := map[string][]RecordSet{}
 	for _, s := range sets {
@@ -51,7 +48,7 @@ func Reverse(sets []RecordSet, zone string, reverseZones []string) map[string][]
 	return out
 }
 
-// enclosing is the longest of the zones that the name lies in, canonical; empty for none.
+// enclosing returns a canonical zone name, or "" if no zone contains the name.
 func enclosing(name string, zones []string) string {
 	best := ""
 	for _, z := range zones {
@@ -62,7 +59,7 @@ func enclosing(name string, zones []string) string {
 	return best
 }
 
-// Within tells whether a name is the zone's apex or lies below it, label by label.
+// Within reports whether a name is the zone's apex or a subdomain of it.
 func Within(name, zone string) bool {
 	name, zone = Canonical(name), Canonical(zone)
 	return zone == "." || name == zone || strings.HasSuffix(name, "."+zone)

@@ -25,7 +25,7 @@ func TestReverse(t *testing.T) {
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	// A pod that moved takes its pointer along, and an unread cluster's stays.
+	// A PTR record follows its pod, and those of an unread cluster are kept.
 	zone := made(t, nil, reconcile(t, in["10.in-addr.arpa."], nil, dns.Options{}))
 	next := wanted([]dns.Endpoint{pod("euw1", 0, "c2", "10.2.0.9")}, "euw2").InReverse([]string{"10.in-addr.arpa"})["10.in-addr.arpa."]
 	text := summary(reconcile(t, next, zone, dns.Options{}))

@@ -9,27 +9,25 @@ import (
 )
 
 const (
-	// ServiceTTL is the lifetime of SRV records, in seconds: which replicas there are changes seldom.
+	// ServiceTTL is the TTL of SRV records in seconds. The list of replicas rarely changes.
 	ServiceTTL = 30
-	// MaxSet is how many records one set may hold: BIND 9.18 refuses more (max-records-per-type), as a secondary the whole zone.
+	// MaxSet is the limit of BIND 9.18 (max-records-per-type). A secondary rejects a whole zone that exceeds it.
 	MaxSet = 100
-	// serviceWeight is that of every target: all are equal (RFC 2782).
+	// serviceWeight is the same for every target (RFC 2782).
 	serviceWeight = 100
 )
 
-// Port is one that clients connect to, under its IANA-style service name (RFC 6335 §5.1).
+// Port is a client port with its IANA-style service name (RFC 6335 §5.1).
 type Port struct {
 	Name   string
 	Number int
 }
 
-// ServiceName is where clients discover the replicas of a port: _<port>._tcp.<below> (RFC 2782), where
-// below is the zone or a region's name.
+// ServiceName returns a port's SRV name, _<port>._tcp.<below> (RFC 2782), where below is the zone or a region name.
 func ServiceName(port, below string) string { return Canonical("_" + port + "._tcp." + below) }
 
-// services are the SRV sets of every port: one a region, and one for the whole zone. Targets are replicas that
-// have an address. Where the whole has more than MaxSet of them, its set holds the replicas behind the
-// seeds alone, and the regions' sets hold the rest, as far as they may (see Desired).
+// services returns, for every port, one SRV set per region and one for the zone. Targets are the replicas that have an address. Above
+// MaxRecordsPerSet targets, the zone's set has only the seeds and a region's set is truncated.
 func services(t *regions.Topology, slots []regions.ReplicaID, pods map[regions.ReplicaID]Endpoint, ports []Port) []RecordSet {
 	var all []regions.ReplicaID
 	in := map[string][]regions.ReplicaID{}
@@ -69,7 +67,7 @@ func service(t *regions.Topology, name string, p Port, targets []regions.Replica
 	return []RecordSet{set}
 }
 
-// target is the last field of an SRV record's RDATA, in canonical form; empty where there is none.
+// target returns the canonical target of SRV RDATA, or "" if it is malformed.
 func target(value string) string {
 	fields := strings.Fields(value)
 	if len(fields) != 4 {

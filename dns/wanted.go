@@ -9,29 +9,29 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Wanted is what a zone should hold, as far as it is known.
+// Wanted is the desired state of a DNS zone, as far as it is known.
 type Wanted struct {
 	Deployment string
-	// Zone is the one of the names: the topology's, or a reverse zone. The zone of the server may be a parent of it.
+	// Zone is the topology's zone or a reverse zone. The server's zone may be a parent of it.
 	Zone string
-	// Forward is the zone of the names that a reverse zone points to; empty where Zone is that zone.
+	// Forward is the zone that a reverse zone points to. It is empty for a forward zone.
 	Forward string
-	// Names are those that the topology calls for (see Names): one whose pod is away for the moment keeps its records.
+	// Names lists the topology's names (see Names). They keep their records while their pods are missing.
 	Names []Name
 	Sets  []RecordSet
-	// Places are the regions, clusters and pools that the topology has. Names of others are kept: another writer may know a
-	// newer topology, and taking a cluster away is never an accident of a file (see Options.Forget).
+	// Places lists the topology's regions, clusters and pools. Names of any others are kept, because this topology may be outdated (see
+	// Options.Forget).
 	Places []string
-	// Unread are the clusters of which nothing is known now. Their records stay as they are.
+	// Unread lists the clusters that could not be read. Their records are preserved.
 	Unread []string
-	// Retired are the replicas that a reviewed plan takes away: the delete cap does not count them.
+	// Retired lists the replicas that an approved plan removes. They are exempt from the delete cap.
 	Retired []regions.ReplicaID
-	// Leaving are the clusters that leave the deployment: the delete cap counts none of their names.
+	// Leaving lists the clusters being removed. Their names are exempt from the delete cap.
 	Leaving []string
 }
 
-// WantedOf is what a valid topology wants of its zone (see Desired), given which clusters could not be read. Endpoints of those are
-// left out: what was so when they last told anything must not be written beside what another hand knows by now.
+// WantedOf returns the desired state for a valid topology (see Desired). It ignores endpoints of unread clusters, so that stale data
+// cannot overwrite another writer's newer records.
 func WantedOf(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoint, unread []string, ports ...Port) Wanted {
 	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(e Endpoint) bool { return slices.Contains(unread, e.Replica.Cluster) })
 	w := Wanted{
@@ -50,11 +50,10 @@ func WantedOf(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoi
 	return w
 }
 
-// home is the zone of the deployment's names.
 func (w Wanted) home() string { return cmp.Or(w.Forward, w.Zone) }
 
-// InReverse is what the same deployment wants of its reverse zones (see Reverse), by zone; a zone without any
-// address is among them, since something may have to go from it.
+// InReverse returns the desired state of each reverse zone (see ReverseRecordSets). Zones without addresses are included, because they
+// may have records to delete.
 func (w Wanted) InReverse(zones []string) map[string]Wanted {
 	ptrs := Reverse(w.Sets, w.Zone, zones)
 	out := map[string]Wanted{}
@@ -65,7 +64,7 @@ func (w Wanted) InReverse(zones []string) map[string]Wanted {
 	return out
 }
 
-// OwnerNames are all names that the caller of Provider.Read cares for, sorted.
+// OwnerNames returns the sorted names to pass to Provider.Read.
 func (w Wanted) OwnerNames() []string {
 	var names []string
 	for _, n := range w.Names {
@@ -81,9 +80,8 @@ func (w Wanted) OwnerNames() []string {
 	return slices.Compact(names)
 }
 
-// Discovered are replicas' names that the zone's services point to and that are not among OwnerNames, sorted: those of
-// clusters or pools that the topology does not have. Whoever reads a zone by its names has to ask for them, too, or
-// their addresses in a region's name look like nobody's.
+// Discovered returns, sorted, the replica names that the zone's SRV records point to and that OwnerNames lacks. A caller that reads the
+// zone by name must query these too, or their addresses under a region name cannot be attributed to a cluster.
 func (w Wanted) Discovered(actual Snapshot) []string {
 	var out []string
 	known := w.OwnerNames()
@@ -101,17 +99,17 @@ func (w Wanted) Discovered(actual Snapshot) []string {
 	return slices.Compact(out)
 }
 
-// check reports what cannot be published whatever the zone holds.
+// check reports the names that cannot be published in any state of the zone.
 func (w Wanted) check() error {
 	var problems *multierror.Error
 	for _, name := range w.OwnerNames() {
-		// both are written together
+		// The name and its ownership record are written together.
 		problems = multierror.Append(problems, cmp.Or(CheckName(name), CheckName(OwnerName(name))), checkWithin(name, w.Zone))
 	}
 	return problems.ErrorOrNil()
 }
 
-// CheckNameIn tells why a name cannot be published in a zone.
+// CheckNameIn returns an error if a name is invalid or outside the zone.
 func CheckNameIn(name, zone string) error { return cmp.Or(CheckName(name), checkWithin(name, zone)) }
 
 func checkWithin(name, zone string) error {
@@ -121,10 +119,10 @@ func checkWithin(name, zone string) error {
 	return nil
 }
 
-// OutsideError says that a name does not lie in the zone that it was to be published in.
+// OutsideError reports a name that is outside the zone it should be published in.
 type OutsideError struct{ Name, Zone string }
 
-// Error names both.
+// Error returns the name and the zone.
 func (e *OutsideError) Error() string {
 	return "DNS name " + e.Name + " is outside zone " + Canonical(e.Zone) + ": correct spec.dns.zone or the publisher's zone"
 }

@@ -1,12 +1,11 @@
 package dns
 
-// existence knows which names of a zone exist: those with records and all above them, if only as empty non-terminals (RFC 4592 §2.2.2).
+// existence tracks which names exist in a zone, including empty non-terminals (RFC 4592 §2.2.2).
 type existence struct {
-	names  map[string]bool // with records; an ownership record counts for the name that it is about
-	within map[string]int  // how many of these stand at a name or below it
+	names  map[string]bool // names with records; an ownership record counts for the name it describes
+	within map[string]int  // number of such names at or below a name
 }
 
-// existing are the names of the sets, and more names.
 func existing(have map[setKey]RecordSet, more map[string]bool) existence {
 	e := existence{names: map[string]bool{}, within: map[string]int{}}
 	for key := range have {
@@ -29,9 +28,8 @@ func (e existence) add(name string) {
 	}
 }
 
-// wildcard is the one that answers for a name while nothing stands there, and the highest name that does not exist
-// then: whatever is below that has the same answers. Both are empty where a name on the way exists, which no wildcard
-// reaches across (RFC 4592 §3.3.1).
+// wildcard returns the wildcard that would match the name if it had no records, and the highest name that would then not exist. Both are
+// empty if an existing name in between blocks the wildcard (RFC 4592 §3.3.1).
 func (z surroundings) wildcard(name string, e existence) (wildcard, missing string) {
 	own := 0
 	if e.names[name] {
@@ -50,15 +48,15 @@ func (z surroundings) wildcard(name string, e existence) (wildcard, missing stri
 	return "", ""
 }
 
-// findHidden makes obstacles of the open names that a wildcard would answer for as soon as they are missing, with all
-// others of ours in place, and of those that would take a wildcard's answers away from names of others. A name that
-// stands already must go on following its pod.
+// findHidden marks as obstacles the publishable names that a wildcard would match when they are missing (with all our other names
+// present), or that would stop a wildcard from matching other names. Names that we have already published are exempt, because they must
+// keep following their pods.
 func (r *reconciler) findHidden(zone surroundings) {
 	if !zone.wildcards {
 		return
 	}
 	before := existing(r.have, nil)
-	for left := -1; left != len(r.open); { // a name that cannot be published shields no other one
+	for left := -1; left != len(r.open); { // repeat, since a blocked name no longer shields others
 		left = len(r.open)
 		after := existing(r.have, r.open)
 		for name := range r.open {
@@ -74,7 +72,7 @@ func (r *reconciler) findHidden(zone surroundings) {
 }
 
 func (r *reconciler) hidden(zone surroundings, name string, before, after existence) string {
-	reverse := r.w.Forward != "" // what a wildcard says there of an address without a replica is right
+	reverse := r.w.Forward != "" // in a reverse zone, a wildcard's answer for an unused address is correct
 	if wildcard, _ := zone.wildcard(name, after); wildcard != "" && !reverse {
 		return "the wildcard record " + wildcard + " also matches this name. Whenever the name has no record of its own, clients would " +
 			"get the wildcard's answer. Delete the wildcard record, or use another DNS zone"

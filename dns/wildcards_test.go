@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// TestReconcileBesideWildcards: one stands in the way only where it would answer for a missing name with all others in place, or where
-// names of others would lose it (RFC 4592 §3.3.1).
+// A wildcard is an obstacle only if it would match one of our names when that is missing, or would stop matching other names (RFC 4592
+// §3.3.1).
 func TestReconcileBesideWildcards(t *testing.T) {
 	soa := func(zone string) dns.RecordSet {
 		return set(zone, dns.TypeSOA, 60, "ns1.example.com. hostmaster.example.com. 1 2 3 4 5")
@@ -29,7 +29,7 @@ func TestReconcileBesideWildcards(t *testing.T) {
 		zone   []dns.RecordSet
 		wanted dns.Wanted
 		blind  bool
-		want   int // obstacles
+		want   int // number of obstacles
 	}{
 		{
 			name: "above the deployment's zone", zone: []dns.RecordSet{soa("db.example.com."), star("db.example.com.")},

@@ -18,7 +18,7 @@ func allPods() []dns.Endpoint {
 	}
 }
 
-// podsOf are pods of a cluster at addresses of a network of its own, 10.<network>.0.0/24.
+// podsOf returns n pods with addresses in 10.<network>.0.0/24.
 func podsOf(cluster string, n, network int) []dns.Endpoint {
 	var out []dns.Endpoint
 	for i := range n {
@@ -27,7 +27,7 @@ func podsOf(cluster string, n, network int) []dns.Endpoint {
 	return out
 }
 
-// edit is another hand that gives a name of a zone other values.
+// edit simulates an external edit.
 func edit(zone []dns.RecordSet, name string, kind dns.Type, values ...string) {
 	for i, s := range zone {
 		if s.Name == name && s.Type == kind {
@@ -40,7 +40,6 @@ func wanted(endpoints []dns.Endpoint, unread ...string) dns.Wanted {
 	return dns.WantedOf(bank(), bankSlots(), endpoints, unread, sqlPort)
 }
 
-// made is the zone after the changes, each of which must hold as it was planned.
 func made(t interface{ Fatal(args ...any) }, sets []dns.RecordSet, plan dns.Reconciliation) []dns.RecordSet {
 	for _, set := range plan.Sets {
 		after, err := dns.Apply(sets, set.Changes)
@@ -61,7 +60,7 @@ func reconcile(t *testing.T, w dns.Wanted, sets []dns.RecordSet, o dns.Options) 
 	return plan
 }
 
-// published is a zone of somebody else into which the bank's names were written.
+// published returns an external parent zone after publishing the bank's records.
 func published(t *testing.T, endpoints []dns.Endpoint) []dns.RecordSet {
 	t.Helper()
 	base := []dns.RecordSet{
@@ -72,7 +71,6 @@ func published(t *testing.T, endpoints []dns.Endpoint) []dns.RecordSet {
 	return made(t, base, reconcile(t, wanted(endpoints), base, dns.Options{}))
 }
 
-// names that change, with what becomes of them.
 func summary(plan dns.Reconciliation) string {
 	var b strings.Builder
 	for _, c := range plan.Changes() {
@@ -87,14 +85,13 @@ func summary(plan dns.Reconciliation) string {
 	return b.String()
 }
 
-// zoneOf is the deployment's zone that a name of these tests lies in.
 func zoneOf(name string) string {
 	labels := strings.Split(name, ".")
 	i := slices.IndexFunc(labels, func(l string) bool { return l == "a" || l == "staging" || l == "bank" })
 	return strings.Join(labels[max(i, 0):], ".")
 }
 
-// ours are a name's records with the ownership that goes with them.
+// ours returns a name's A set and a matching ownership record.
 func ours(name, cluster string, addresses ...string) []dns.RecordSet {
 	var sets []dns.RecordSet
 	if len(addresses) > 0 {

@@ -11,37 +11,37 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownTemplates are the manifests of quorate's own component in an overlay.
+// ownTemplates are the templates of the component in clusterComponentDir.
 //
 //go:embed own
 var ownTemplates embed.FS
 
 const (
-	// besideDir has copies of the files that a topology names beside itself, under the same paths.
+	// besideDir holds copies of the components and patch files that a topology references, under their original paths.
 	besideDir = "topology"
-	// ownDir is a component of an overlay with quorate's own patches. It exists if the topology has components: kustomize
-	// applies components before any patches, but these components must find the flags of this cluster to add theirs.
+	// ownDir is the overlay component that holds quorate's patches if the topology has components. kustomize applies components before
+	// patches, but the user's components must see this cluster's flags to append their own.
 	ownDir = "cluster"
 )
 
-// layers are what an overlay adds to its base, in the order of kustomize: components, then patches.
+// layers are the components and patches that an overlay adds to its base.
 type layers struct {
-	// Components are kustomize components, relative to the overlay.
+	// Components are paths relative to the overlay.
 	Components []string
-	// Patches has the entries of patches, as YAML; empty: none.
+	// Patches is the YAML of the overlay's patches list, if any.
 	Patches string
-	// ownPatches has the patches of quorate's own component, if there is one.
+	// ownPatches is the YAML of the patches list in clusterComponentDir, if any.
 	ownPatches string
 }
 
-// patchEntry is an entry of patches in a kustomization.
+// patchEntry is an entry of a kustomization's patches list.
 type patchEntry struct {
 	Target *regions.PatchTarget `yaml:"target,omitempty"`
 	Patch  string               `yaml:"patch,omitempty"`
 	Path   string               `yaml:"path,omitempty"`
 }
 
-// layersOf returns what is added to the base in a cluster. A base of the user's own gets quorate's patches from its template.
+// layersOf returns the layers of a cluster. With a user base, quorate's patches come from the overlay template instead.
 func layersOf(t *regions.Topology, c regions.Cluster, overBase bool) (layers, error) {
 	var own, added []patchEntry
 	if !overBase && !t.SetPerZone() {
@@ -75,7 +75,7 @@ func layersOf(t *regions.Topology, c regions.Cluster, overBase bool) (layers, er
 	return l, err
 }
 
-// patchList writes the entries of patches, indented like the lists in the templates.
+// patchList encodes patch entries, indented like the lists in the templates.
 func patchList(entries []patchEntry) (string, error) {
 	if len(entries) == 0 {
 		return "", nil
@@ -93,7 +93,6 @@ func patchList(entries []patchEntry) (string, error) {
 	return strings.Join(lines, "\n"), nil
 }
 
-// indented returns a value as YAML, with two spaces per level.
 func indented(value any) (string, error) {
 	var out strings.Builder
 	encoder := yaml.NewEncoder(&out)
@@ -104,15 +103,15 @@ func indented(value any) (string, error) {
 	return out.String(), encoder.Close()
 }
 
-// operation is an operation of a JSON patch (RFC 6902).
+// operation is one operation of a JSON patch (RFC 6902).
 type operation struct {
 	Op    string `yaml:"op"`
 	Path  string `yaml:"path"`
 	Value any    `yaml:"value"`
 }
 
-// clusterPatch returns the patch with the settings in which a cluster differs from all others, for the manifests of a profile.
-// It is empty if there are none. The profile's StatefulSet has one container and one volume.
+// clusterPatch returns the patch with a cluster's image, resource and storage overrides, or "" if it has none. It assumes built-in
+// manifests, whose StatefulSet has one container and one PVC template.
 func clusterPatch(t *regions.Topology, c regions.Cluster) (string, error) {
 	const container, claim = "/spec/template/spec/containers/0", "/spec/volumeClaimTemplates/0/spec"
 	var out []operation
@@ -139,7 +138,7 @@ func clusterPatch(t *regions.Topology, c regions.Cluster) (string, error) {
 	return text, nil
 }
 
-// separateOwn moves quorate's patches of an overlay into a component of their own, if there is one.
+// separateOwn moves quorate's patches into clusterComponentDir, if the overlay needs that component.
 func (l layers) separateOwn(files map[string][]byte, dir string, v values) error {
 	if l.ownPatches == "" {
 		return nil

@@ -16,7 +16,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// complete renders a topology with all files that it names.
 func complete(t testing.TB, top *regions.Topology) kustomize.Rendering {
 	t.Helper()
 	r := render(t, top)
@@ -24,7 +23,7 @@ func complete(t testing.TB, top *regions.Topology) kustomize.Rendering {
 	return r
 }
 
-// ofSet returns a StatefulSet's pod spec, its container, and what its volumes ask for.
+// ofSet returns a StatefulSet's pod spec, first container and first PVC template.
 func ofSet(t testing.TB, objects []map[string]any, name string) (pod, container, claim any) {
 	t.Helper()
 	set := object(t, objects, "StatefulSet", name)
@@ -48,7 +47,7 @@ func TestClustersHaveWhatTheTopologyAdds(t *testing.T) {
 			{"gcp", "cockroachdb/cockroach:v25.4.1", "premium-rwo", "100Gi", "4", nil},
 		} {
 			if way == "statefulSetPerZone" && test.cluster == "aws" {
-				continue // its patch is for the single StatefulSet
+				continue // its patch targets the single StatefulSet
 			}
 			objects := objectsOf(t, r, test.cluster)
 			c, _ := top.ClusterByName(test.cluster)
@@ -72,7 +71,6 @@ func TestClustersHaveWhatTheTopologyAdds(t *testing.T) {
 	}
 }
 
-// If something that quorate relies on is removed, the message names it.
 func TestWhatIsReliedOnStays(t *testing.T) {
 	top := topology(t, "own")
 	without := top.WithAdditions("", nil)
@@ -89,7 +87,7 @@ func mustYAML(t testing.TB, r kustomize.Rendering, dir string) []byte {
 	return stream
 }
 
-// The rendered files are plain kustomize, and the topology's own files are unchanged.
+// The output is plain kustomize, and the referenced files are copied unchanged.
 func TestRenderedAdditions(t *testing.T) {
 	r := complete(t, topology(t, "own"))
 	dir := filepath.Join("testdata", "golden", "own")
@@ -99,7 +97,6 @@ func TestRenderedAdditions(t *testing.T) {
 	compareGolden(t, dir, r.Files)
 }
 
-// Every change of something that quorate relies on is refused, and named.
 func TestReliedOnIsNamed(t *testing.T) {
 	const pod, container = "/spec/template/spec", "/spec/template/spec/containers/0"
 	var said strings.Builder
@@ -129,7 +126,7 @@ func TestReliedOnIsNamed(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-kept.golden")
 }
 
-// kustomize ignores a target that matches nothing.
+// kustomize silently ignores a target that matches nothing.
 func TestTargetsThatChooseNothing(t *testing.T) {
 	top := topology(t, "own")
 	target := func(of regions.PatchTarget) regions.Patch {
@@ -154,7 +151,6 @@ func TestTargetsThatChooseNothing(t *testing.T) {
 	assert.DeepEqual(t, paths, []string{"spec.patches[1].target", "spec.patches[3].target"})
 }
 
-// Files beside the topology are checked as strictly as a base.
 func TestFilesBesideTheTopology(t *testing.T) {
 	component := func(more string) *fstest.MapFile {
 		return plain("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n" + more)

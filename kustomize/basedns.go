@@ -16,20 +16,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// dnsSettings are the DNS fields of a pod's spec in the base: dnsPolicy and dnsConfig.
+// dnsSettings are the dnsPolicy and dnsConfig fields of a pod spec in the base.
 type dnsSettings map[string]any
 
 // dnsOption is an element of dnsConfig.options.
 type dnsOption struct{ Name, Value string }
 
-// merge applies a manifest or a strategic merge patch: a null removes a field, and lists are replaced (Kubernetes API, PodDNSConfig).
+// merge applies a manifest or a strategic merge patch: null removes a field, and lists are replaced (see PodDNSConfig).
 func (d *dnsSettings) merge(podSpec *yaml.Node) {
 	if policy := child(podSpec, "dnsPolicy"); policy != nil {
 		d.set("dnsPolicy", policy.Value)
 	}
 	var config map[string]any
 	if n := child(podSpec, "dnsConfig"); n == nil || n.Decode(&config) != nil {
-		return // every API server refuses a config of another type
+		return // the API server rejects any other type
 	}
 	merged := map[string]any{}
 	if had, ok := (*d)["dnsConfig"].(map[string]any); ok && config != nil {
@@ -39,7 +39,7 @@ func (d *dnsSettings) merge(podSpec *yaml.Node) {
 	d.set("dnsConfig", merged)
 }
 
-// set replaces a field in a new map: the old map may be shared, and each cluster may have settings of its own.
+// set copies the map before writing, because clusters may share it.
 func (d *dnsSettings) set(key string, value any) {
 	changed := dnsSettings{key: value}
 	for other, had := range *d {
@@ -50,7 +50,7 @@ func (d *dnsSettings) set(key string, value any) {
 	*d = changed
 }
 
-// operate applies the operations of a JSON patch (RFC 6902) that are about DNS.
+// operate applies the DNS-related operations of a JSON patch (RFC 6902).
 func (d *dnsSettings) operate(operations []map[string]any) error {
 	const podSpec = "/spec/template/spec/"
 	own := slices.DeleteFunc(slices.Clone(operations), func(op map[string]any) bool {
@@ -79,16 +79,15 @@ func (d *dnsSettings) operate(operations []map[string]any) error {
 	return json.Unmarshal(after, d)
 }
 
-// withNameServer returns the search domains and options that pods need once they ask the name server of the zone, since the
-// kubelet then adds nothing (dnsPolicy None). They are those of the base; if the base has none, or only some in addition to the
-// cluster's, the kubelet's defaults for the cluster's domain are added.
+// withNameServer returns the search domains and options for pods that query the topology's DNS server. With dnsPolicy None the kubelet
+// adds no defaults, so they are added here unless the base already has a complete search list.
 func (d dnsSettings) withNameServer(namespace, kubeDomain string) (searches []string, options []dnsOption) {
 	config, _ := d["dnsConfig"].(map[string]any)
 	said, _ := config["searches"].([]any)
 	for _, domain := range said {
 		searches = append(searches, fmt.Sprint(domain))
 	}
-	// If a base names the domain of Services itself, it has the whole list of the cluster.
+	// A search list that includes the Service domain is complete.
 	whole := slices.ContainsFunc(searches, func(domain string) bool { return strings.Contains("."+domain, ".svc.") })
 	if len(said) == 0 || !whole && d["dnsPolicy"] != "None" {
 		cluster := []string{namespace + ".svc." + kubeDomain, "svc." + kubeDomain, kubeDomain}
@@ -109,8 +108,8 @@ func (d dnsSettings) withNameServer(namespace, kubeDomain string) (searches []st
 	return searches, options
 }
 
-// patchDNS applies the DNS settings in the patches of a kustomization to the StatefulSets that they match. Errors in a patch
-// are reported by kustomize itself.
+// patchDNS applies the DNS settings in a kustomization's patches to the matching StatefulSets. Invalid patches are left for kustomize to
+// report.
 func (r *baseReader) patchDNS(file string, root *yaml.Node, sets []foundSet) {
 	for _, field := range []string{"patchesStrategicMerge", "patches", "patchesJson6902"} {
 		list := child(root, field)
@@ -124,7 +123,7 @@ func (r *baseReader) patchDNS(file string, root *yaml.Node, sets []foundSet) {
 }
 
 func (r *baseReader) patchOneDNS(dir string, patch *yaml.Node, sets []foundSet) {
-	written, named := patch.Value, patch.Value // an element of patchesStrategicMerge is either of them
+	written, named := patch.Value, patch.Value // a patchesStrategicMerge entry can be either
 	if patch.Kind == yaml.MappingNode {
 		written, named = text(patch, "patch"), text(patch, "path")
 	}
@@ -149,7 +148,7 @@ func (r *baseReader) patchOneDNS(dir string, patch *yaml.Node, sets []foundSet) 
 	}
 }
 
-// reaches reports whether a patch changes a StatefulSet, going by its target, or else by the kind and the name in it.
+// reaches matches by the patch's target or, if it has none, by the kind and name in the patch.
 func reaches(target, doc *yaml.Node, set foundSet) bool {
 	name, of := text(target, "name"), regions.ObjectRef{
 		APIVersion: text(target, "group") + "/", Kind: cmp.Or(text(target, "kind"), "StatefulSet"),
@@ -164,7 +163,6 @@ func reaches(target, doc *yaml.Node, set foundSet) bool {
 		(name == "" || pattern.MatchString(set.written) || pattern.MatchString(set.name))
 }
 
-// dnsOfSets returns the settings by the name of their StatefulSet.
 func (r *baseReader) dnsOfSets() map[string]dnsSettings {
 	out := map[string]dnsSettings{}
 	for _, s := range r.sets {

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fileFields returns the fields in which a kustomization names single files with objects, patches or settings
-// (sigs.k8s.io/kustomize/api/types, Kustomization).
+// fileFields returns the kustomization fields that reference files with objects, patches or settings (sigs.k8s.io/kustomize/api/types,
+// Kustomization).
 func fileFields() [][]string {
 	return [][]string{
 		{"crds"},
@@ -23,7 +23,7 @@ func fileFields() [][]string {
 	}
 }
 
-// dataFields returns the fields in which it names files that become data of a ConfigMap or Secret, as path or key=path.
+// dataFields returns the fields that reference ConfigMap or Secret data files, as path or key=path.
 func dataFields() [][]string {
 	var out [][]string
 	for _, generator := range []string{"configMapGenerator", "secretGenerator"} {
@@ -34,11 +34,10 @@ func dataFields() [][]string {
 	return out
 }
 
-// outsideFile is the message about a file that kustomize refuses to read because of its load restrictions.
+// outsideFile describes a file that kustomize's load restrictions reject.
 const outsideFile = "is outside the kustomization's directory, so kustomize will not load it. Copy the file into that directory"
 
-// checkFiles checks every single file that a kustomization names. Files with objects and patches are converted to UTF-8; data
-// stays as it is.
+// checkFiles checks every file that a kustomization references. It converts manifests and patches to UTF-8, but not data files.
 func (r *baseReader) checkFiles(file string, root *yaml.Node) {
 	for _, at := range fileFields() {
 		for _, n := range scalars(root, at...) {
@@ -58,7 +57,7 @@ func (r *baseReader) checkFiles(file string, root *yaml.Node) {
 	}
 }
 
-// checkFile reports whether kustomize will read a file. If not, it adds the problem.
+// checkFile reports whether kustomize can load a file, and records a problem if not.
 func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bool {
 	dir := path.Dir(file)
 	target := path.Join(dir, name)
@@ -66,7 +65,7 @@ func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bo
 	why, odd := r.tree.odd[target]
 	said := name
 	if key, _, keyed := strings.Cut(n.Value, "="); keyed && field == "secretGenerator" {
-		said = key + "=…" // it may be a password that should be under literals
+		said = key + "=…" // it may be a password that belongs under literals
 	}
 	switch {
 	case strings.Contains(name, "://"):
@@ -84,7 +83,7 @@ func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bo
 	return false
 }
 
-// toUTF8 converts a file with objects to the encoding that kustomize needs. It returns false if that is not possible.
+// toUTF8 converts a manifest in place, and reports whether it succeeded.
 func (r *baseReader) toUTF8(file string) bool {
 	text := regions.InUTF8(r.tree.files[file])
 	r.tree.files[file] = text

@@ -10,11 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// People save objects of a cluster as manifests (kubectl get -o yaml). Some of the fields are only true of that one live
-// object: an API server refuses them, or takes the object for another one.
+// Manifests exported with kubectl get -o yaml have server-populated fields. Another API server rejects them, or mistakes the object for a
+// different one.
 
-// withoutLiveFields returns the documents without these fields, and rewrites the file accordingly. A file without such fields
-// stays as it is.
+// withoutLiveFields removes server-populated fields from the documents, and rewrites the file only if it had any.
 func (r *baseReader) withoutLiveFields(file string, docs []*yaml.Node) []*yaml.Node {
 	changed := false
 	var kept []*yaml.Node
@@ -40,8 +39,8 @@ func (r *baseReader) withoutLiveFields(file string, docs []*yaml.Node) []*yaml.N
 	return kept
 }
 
-// cleaned removes the fields of a live object from an object, or from the objects in a list. It returns false for an object
-// that should not be in the base at all, because the cluster creates it itself.
+// cleaned removes server-populated fields from an object or the items of a List. It returns false for an object to drop from the base:
+// one that the cluster generates, or a hook that does not run at installation.
 func cleaned(object *yaml.Node, changed *bool) bool {
 	if items := child(object, "items"); items != nil && strings.HasSuffix(text(object, "kind"), "List") {
 		before := len(items.Content)
@@ -66,7 +65,7 @@ func cleaned(object *yaml.Node, changed *bool) bool {
 	return true
 }
 
-// isLive reports whether an object was read from a cluster. Tools write some of these fields too, but leave them empty.
+// isLive reports whether an object was exported from a cluster. Generators also write some of these fields, but empty.
 func isLive(object *yaml.Node) bool {
 	metadata := child(object, "metadata")
 	for _, field := range []string{"uid", "resourceVersion", "managedFields", "creationTimestamp", "ownerReferences"} {
@@ -79,8 +78,7 @@ func isLive(object *yaml.Node) bool {
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-// madeByCluster reports whether a controller creates the object for another one, such as the pods of a StatefulSet, or whether
-// every namespace has it anyway.
+// madeByCluster reports whether a built-in controller creates the object, such as a StatefulSet's pod or the root CA ConfigMap.
 func madeByCluster(object *yaml.Node) bool {
 	switch kind := text(object, "kind"); {
 	case kind == "Event", kind == "Endpoints", kind == "Secret" && text(object, "type") == "kubernetes.io/service-account-token",
@@ -91,14 +89,14 @@ func madeByCluster(object *yaml.Node) bool {
 	if owners == nil {
 		return false
 	}
-	// Owners of other API groups may not exist in the clusters for which the manifest is meant.
+	// Controllers of other API groups may not run in the target clusters.
 	builtIn := []string{"v1", "apps/v1", "batch/v1"}
 	return slices.ContainsFunc(owners.Content, func(owner *yaml.Node) bool {
 		return text(owner, "controller") == "true" && slices.Contains(builtIn, text(owner, "apiVersion"))
 	})
 }
 
-// liveFields returns the fields of a kind that an API server sets, or that are chosen for one cluster.
+// liveFields returns the fields of a kind that the API server sets or that are specific to one cluster.
 func liveFields(of regions.ObjectRef) [][]string {
 	fields := [][]string{{"status"}, {"metadata", "annotations", lastApplied}}
 	for _, field := range []string{
@@ -112,7 +110,7 @@ func liveFields(of regions.ObjectRef) [][]string {
 		fields = append(fields, []string{"metadata", "labels", "kubernetes.io/metadata.name"})
 	case of.Is("Service"):
 		fields = append(fields, []string{"spec", "clusterIP"}, []string{"spec", "clusterIPs"}, []string{"spec", "ipFamilies"},
-			[]string{"spec", "healthCheckNodePort"}) // a nodePort stays, since external load balancers may use it
+			[]string{"spec", "healthCheckNodePort"}) // nodePort is kept: external load balancers may use it
 	case of.Is("ServiceAccount"):
 		fields = append(fields, []string{"secrets"})
 	case of.Is("StatefulSet"):
@@ -130,8 +128,7 @@ func liveFields(of regions.ObjectRef) [][]string {
 	return fields
 }
 
-// remove removes the value at a path, in every element of the lists on the way. A clusterIP of None stays, since people write
-// that themselves.
+// remove removes the field at a path, descending into every list element. It keeps clusterIP: None, which users set.
 func remove(node *yaml.Node, path ...string) {
 	node = resolved(node)
 	switch {

@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// foundSet is one StatefulSet with its containers.
+// foundSet is a StatefulSet found in the base.
 type foundSet struct {
-	written    string // its name in its manifest
-	name       string // the name that it is built with
+	written    string
+	name       string // after namePrefix and nameSuffix
 	service    string // the governing Service
 	containers []string
 	volumes    []string
@@ -38,8 +38,7 @@ func (r *baseReader) readManifest(file string, names around) {
 	}
 }
 
-// documentsOf returns the documents of a file, including empty ones. No alias in them refers to a node that contains it, so
-// code that follows the nodes always ends.
+// documentsOf returns all documents, including empty ones. It rejects recursive aliases, so walking the nodes terminates.
 func documentsOf(data []byte) ([]*yaml.Node, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var docs []*yaml.Node
@@ -91,10 +90,8 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
 	}
 }
 
-// firstLine returns the line at which a document's content begins, below its comments.
 func firstLine(doc *yaml.Node) int { return rootOf(doc).Line }
 
-// readSet records a StatefulSet.
 func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names around) {
 	var set struct {
 		Spec struct {
@@ -125,12 +122,12 @@ func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names aro
 	r.sets = append(r.sets, found)
 }
 
-// podSpec returns the pods' spec in a StatefulSet or in a patch for one, or nil if there is none.
+// podSpec returns the pod spec of a StatefulSet or its patch, or nil.
 func podSpec(doc *yaml.Node) *yaml.Node {
 	return child(child(child(rootOf(doc), "spec"), "template"), "spec")
 }
 
-// rootOf returns the content of a document, or any other node itself.
+// rootOf unwraps a document node, and returns any other node unchanged.
 func rootOf(doc *yaml.Node) *yaml.Node {
 	if doc.Kind == yaml.DocumentNode && len(doc.Content) > 0 {
 		return doc.Content[0]
@@ -146,7 +143,7 @@ func (r *baseReader) statefulSets() map[string][]string {
 	return out
 }
 
-// services returns the governing Services by the name of their StatefulSet.
+// services returns the governing Service of each StatefulSet.
 func (r *baseReader) services() map[string]string {
 	out := map[string]string{}
 	for _, s := range r.sets {

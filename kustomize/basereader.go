@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// baseReader follows the kustomizations of a user's base to its manifests.
+// baseReader follows the kustomizations of a user base to its manifests.
 type baseReader struct {
 	tree         *baseTree
 	visited      map[visit]bool
@@ -28,24 +28,24 @@ func newBaseReader(tree *baseTree) *baseReader {
 	return &baseReader{tree: tree, visited: map[visit]bool{}, entered: map[string]bool{}}
 }
 
-// around is what the kustomizations around a directory do to its contents.
+// around is the effect of the enclosing kustomizations on a directory.
 type around struct {
-	prefix, suffix string // added to names
-	// from is the index of the first StatefulSet that patches of the directory can change. A component changes those of the
-	// kustomization that names it; any other directory changes only those that it adds itself.
+	prefix, suffix string // accumulated namePrefix and nameSuffix
+	// from is the index of the first StatefulSet that the directory's patches can change. A component patches those of the including
+	// kustomization; any other directory patches only its own.
 	from int
 }
 
-// visit is one reading of a directory: several kustomizations may name it, and each may change names in its own way.
+// visit identifies one inclusion of a directory. Several kustomizations may include it with different name prefixes.
 type visit struct {
 	dir string
 	around
 }
 
-// goStruct matches the YAML decoder's error for a value that is not a mapping, which prints a Go type.
+// goStruct matches the YAML decoder's error for a non-mapping value, which exposes a Go type.
 var goStruct = regexp.MustCompile("cannot unmarshal !!(\\w+)( `.*`)? into struct .*")
 
-// report adds a problem, but only once, however often its file is read.
+// report records a problem once, even if its file is read repeatedly.
 func (r *baseReader) report(file string, line int, format string, args ...any) {
 	err := fmt.Errorf("spec.base: %s:%d: %w", r.tree.name(file), line, fmt.Errorf(format, args...))
 	if goStruct.MatchString(err.Error()) {
@@ -62,7 +62,6 @@ func (r *baseReader) report(file string, line int, format string, args ...any) {
 	}
 }
 
-// syntax reports an error of the YAML parser, with a hint that depends on the file's text.
 func (r *baseReader) syntax(file string, err error) {
 	r.notYAML(file, regions.ExplainYAML(err, r.tree.files[file]))
 }
@@ -75,7 +74,7 @@ func kustomizationNames() []string {
 	return []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
 }
 
-// kustomizationIn returns the kustomization file of a directory, or nothing if there is none.
+// kustomizationIn returns the path of a directory's kustomization file, or "".
 func kustomizationIn(files map[string][]byte, dir string) string {
 	for _, name := range kustomizationNames() {
 		file := path.Join(dir, name)
@@ -86,7 +85,7 @@ func kustomizationIn(files map[string][]byte, dir string) string {
 	return ""
 }
 
-// readDir reads the kustomization of a directory, and everything that it names.
+// readDir reads a directory's kustomization and everything that it references.
 func (r *baseReader) readDir(dir string, outer around) {
 	this := visit{dir, outer}
 	if r.visited[this] || r.entered[dir] {
@@ -118,7 +117,7 @@ func (r *baseReader) readDir(dir string, outer around) {
 	r.patchDNS(file, root, r.sets[outer.from:])
 }
 
-// kustomization returns the root of a kustomization file, or nil if it cannot be read.
+// kustomization returns the root node of a kustomization file, or nil after reporting a problem.
 func (r *baseReader) kustomization(file string) *yaml.Node {
 	if !r.toUTF8(file) {
 		return nil
@@ -139,7 +138,7 @@ func (r *baseReader) kustomization(file string) *yaml.Node {
 	return docs[0].Content[0]
 }
 
-// readEntry reads an entry in a list of a kustomization: a manifest, or a directory anywhere.
+// readEntry reads a list entry of a kustomization: a manifest or another directory.
 func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer around) {
 	dir := path.Dir(file)
 	target := path.Join(dir, entry.Value)
@@ -164,7 +163,6 @@ func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer aroun
 	}
 }
 
-// notAnEntry says why kustomize or quorate cannot use an entry.
 func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
 	dir := path.Dir(file)
 	target := path.Join(dir, entry.Value)
@@ -193,7 +191,7 @@ func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
 	r.report(file, entry.Line, "%s: %q %s", field, entry.Value, why)
 }
 
-// hasKustomization reports whether there is a kustomize directory at this path, in the base or beside it.
+// hasKustomization reports whether dir is a kustomize directory, inside or outside the base.
 func (r *baseReader) hasKustomization(dir string) bool {
 	return kustomizationIn(r.tree.files, dir) != "" || slices.ContainsFunc(kustomizationNames(), func(name string) bool {
 		isDir, there := r.tree.stat(path.Join(dir, name))
@@ -201,10 +199,10 @@ func (r *baseReader) hasKustomization(dir string) bool {
 	})
 }
 
-// isInline reports whether a value is a document written into the kustomization, and not the name of a file.
+// isInline reports whether a kustomization entry is an embedded document rather than a file name.
 func isInline(value string) bool { return strings.ContainsAny(value, "\n{") }
 
-// child returns the value of a key in a mapping, or nil if there is none.
+// child returns the value of a mapping key, following aliases and merge keys, or nil.
 func child(mapping *yaml.Node, key string) *yaml.Node {
 	mapping = resolved(mapping)
 	if mapping == nil || mapping.Kind != yaml.MappingNode {
@@ -233,11 +231,11 @@ func child(mapping *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// scalars returns the values at a path of keys, in every element of the lists on the way.
+// scalars returns the scalars at a path, descending into every list element.
 func scalars(node *yaml.Node, keys ...string) []*yaml.Node {
 	node = resolved(node)
 	switch {
-	case node == nil || node.ShortTag() == "!!null": // a list in which all elements are commented out
+	case node == nil || node.ShortTag() == "!!null": // a list whose elements are all commented out
 		return nil
 	case node.Kind == yaml.SequenceNode:
 		var out []*yaml.Node
@@ -253,7 +251,6 @@ func scalars(node *yaml.Node, keys ...string) []*yaml.Node {
 	return nil
 }
 
-// resolved returns the node that an alias refers to.
 func resolved(n *yaml.Node) *yaml.Node {
 	if n != nil && n.Kind == yaml.AliasNode {
 		return n.Alias

@@ -9,24 +9,22 @@ import (
 	"strings"
 )
 
-// maxBaseBytes limits the size of a user's base, including everything that it builds on, so that a directory named by mistake
-// is noticed early.
+// maxBaseBytes limits the size of a user base and the directories that it includes, to catch a wrong path early.
 const maxBaseBytes = 16 << 20
 
-// RenderedList is the file in which package tree lists what it wrote. A directory with such a file is output of quorate, and
-// not part of a base around it.
+// RenderedList is the file in which package tree lists what it wrote. A directory that contains it is quorate's output and is excluded
+// from an enclosing base.
 const RenderedList = ".quorate-rendered"
 
-// baseTree has the files of a user's base: those in spec.base itself, and those of each kustomize directory elsewhere that it
-// builds on. All paths are below root.
+// baseTree holds the files of spec.base and of the kustomize directories that it includes. Paths are relative to root.
 type baseTree struct {
 	root   fs.FS
 	dir    string // spec.base
 	files  map[string][]byte
-	odd    map[string]string // what cannot be read as a file, with the reason
-	loaded []string          // the directories that were read, each with everything below it
+	odd    map[string]string // reason by path
+	loaded []string          // each was loaded recursively
 	size   int64
-	// largest is the largest file so far: if there is too much, that is probably the one that should not be there.
+	// largest is reported as the likely cause if the size limit is exceeded.
 	largest     string
 	largestSize int64
 }
@@ -35,8 +33,7 @@ func newBaseTree(root fs.FS, dir string) *baseTree {
 	return &baseTree{root: root, dir: dir, files: map[string][]byte{}, odd: map[string]string{}}
 }
 
-// load reads a directory with everything below it, unless that was done before. It reads through a file system of that
-// directory alone (fs.Sub): so an implementation for disks can make sure that nothing outside is read.
+// load reads a directory recursively, once. It uses fs.Sub, so that a disk-backed root can confine reads to that directory.
 func (t *baseTree) load(dir string) error {
 	if t.root == nil || slices.ContainsFunc(t.loaded, func(of string) bool { return includes(of, dir) }) {
 		return nil
@@ -69,7 +66,6 @@ func (t *baseTree) load(dir string) error {
 	})
 }
 
-// unreadable is the message about something that exists but cannot be read.
 func unreadable(err error) string {
 	if err == nil {
 		return "has a name that is not valid UTF-8: rename it"
@@ -82,7 +78,7 @@ func isRendered(files fs.FS, dir string) bool {
 	return err == nil
 }
 
-// read reads one file of a directory that is being loaded. What is not a regular file is recorded: it only matters if something names it.
+// read reads one file. An unreadable or irregular file is only recorded, since it matters only if something references it.
 func (t *baseTree) read(files fs.FS, below, name string, d fs.DirEntry) error {
 	info, err := d.Info()
 	if err != nil {
@@ -115,14 +111,14 @@ func (t *baseTree) read(files fs.FS, below, name string, d fs.DirEntry) error {
 	return nil
 }
 
-// follow returns the file that a link leads to. As in kustomize, that must be in the directory that a kustomization names, or below.
+// follow returns a symlink's target. As in kustomize, the target must be inside the loaded directory.
 func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, error) {
 	to, err := fs.ReadLink(files, link)
 	if err != nil {
 		return "", nil, fmt.Errorf("is a symlink that cannot be read: %w", err)
 	}
 	target, err := followed(files, link)
-	if errors.Is(err, errLeadsOut) { // it may come back, as ../base/x does in base
+	if errors.Is(err, errLeadsOut) { // the link may re-enter the directory, as ../base/x does in base
 		dir := strings.TrimSuffix(strings.TrimSuffix(name, link), "/")
 		if real, outer := followed(t.root, name); outer == nil && dir != "" && strings.HasPrefix(real, dir+"/") {
 			target, err = strings.TrimPrefix(real, dir+"/"), nil
@@ -143,10 +139,10 @@ func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, 
 	return target, info, nil
 }
 
-// name returns the name of a file for messages: its path relative to spec.base.
+// name returns a path relative to spec.base, for messages.
 func (t *baseTree) name(file string) string { return seenFrom(t.dir, file) }
 
-// rooted returns all files by their paths below the closest directory that contains them all, and the place of spec.base in it.
+// rooted returns all files, and the path of spec.base, relative to their closest common directory.
 func (t *baseTree) rooted() (files map[string][]byte, dir string) {
 	top := t.dir
 	for _, other := range t.loaded {
@@ -161,12 +157,12 @@ func (t *baseTree) rooted() (files map[string][]byte, dir string) {
 	return files, seenFrom(top, t.dir)
 }
 
-// includes reports whether a path is a directory or something below it.
+// includes reports whether name is dir or below it.
 func includes(dir, name string) bool {
 	return dir == "." && name != ".." && !strings.HasPrefix(name, "../") || name == dir || strings.HasPrefix(name, dir+"/")
 }
 
-// seenFrom returns a path relative to a directory. Both must be below the same root.
+// seenFrom returns name relative to dir. Both must be below the same root.
 func seenFrom(dir, name string) string {
 	up := ""
 	for !includes(dir, name) {
@@ -179,7 +175,7 @@ func seenFrom(dir, name string) string {
 	return path.Clean(up + rest)
 }
 
-// stat says what is at a path, which need not have been read.
+// stat inspects a path, which need not have been loaded.
 func (t *baseTree) stat(name string) (isDir, there bool) {
 	if t.root == nil || !fs.ValidPath(name) {
 		return false, false
@@ -188,7 +184,7 @@ func (t *baseTree) stat(name string) (isDir, there bool) {
 	return err == nil && info.IsDir(), err == nil
 }
 
-// leadsOut reports whether a path leads to somewhere that must not be read, directly or through a link.
+// leadsOut reports whether a path leaves the root, directly or through a symlink.
 func (t *baseTree) leadsOut(name string) bool {
 	if t.root == nil {
 		return false

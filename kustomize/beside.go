@@ -9,12 +9,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// maxBesideBytes limits the total size of all components and patches, so that a directory named by mistake is noticed early.
+// maxBesideBytes limits the total size of components and patches, to catch a wrong path early.
 const maxBesideBytes = 16 << 20
 
-// AddNamed adds the files that the topology's components and patches name to a rendering, since kustomize could not build the
-// overlays without them. beside is the directory of the topology file. Components are copied to topology/, and patches into
-// the overlays that use them, with their YAML files in UTF-8. A problem has the path of the entry that names the file, but not its line.
+// AddNamed adds the components and patch files that the topology references to the rendering. Components are copied to topology/, and
+// patches into the overlays that use them; YAML files are converted to UTF-8. Problems have a field path but no line.
 func (r Rendering) AddNamed(t *regions.Topology, beside fs.FS) regions.Problems {
 	reader := besideReader{root: beside, files: map[string][]byte{}, checked: map[string]bool{}}
 	var problems regions.Problems
@@ -41,15 +40,15 @@ func (r Rendering) AddNamed(t *regions.Topology, beside fs.FS) regions.Problems 
 	return problems
 }
 
-// besideReader reads files beside a topology file.
+// besideReader reads the files that a topology references.
 type besideReader struct {
 	root    fs.FS
-	files   map[string][]byte // by their path relative to the topology
-	checked map[string]bool   // directories of components that were read completely
+	files   map[string][]byte // by path relative to the topology
+	checked map[string]bool
 	size    int
 }
 
-// add reads what an addition names. If there is no problem, the returned one has no message.
+// add reads a component or patch file. On success the returned problem has no message.
 func (r *besideReader) add(a regions.Addition) regions.Problem {
 	p, hint := regions.Problem{Severity: regions.SeverityError, Path: a.Path}, ""
 	var err error
@@ -78,13 +77,12 @@ func (r *besideReader) add(a regions.Addition) regions.Problem {
 	return p
 }
 
-// misnamed is the error for a path that leads to nothing, or to something of the wrong kind.
+// misnamed means that a path does not exist or is of the wrong type.
 type misnamed string
 
-// Error says what is there instead.
+// Error returns the message.
 func (m misnamed) Error() string { return string(m) }
 
-// file reads one file.
 func (r *besideReader) file(name string) error {
 	if _, read := r.files[name]; read {
 		return nil
@@ -115,7 +113,7 @@ func (r *besideReader) file(name string) error {
 	return nil
 }
 
-// directory reads a directory with everything below it.
+// directory reads a directory recursively.
 func (r *besideReader) directory(dir string) error {
 	return fs.WalkDir(r.root, dir, func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -125,7 +123,7 @@ func (r *besideReader) directory(dir string) error {
 			return fmt.Errorf("cannot read directory \"%s\": %w", dir, err)
 		case d.IsDir() && d.Name() == ".git":
 			return fs.SkipDir
-		case d.IsDir() || d.Name() == ".git" || r.linksToDirectory(name, d): // a mounted ConfigMap has a link to its present files
+		case d.IsDir() || d.Name() == ".git" || r.linksToDirectory(name, d): // a ConfigMap mount has a ..data symlink
 			return nil
 		case name == dir:
 			return misnamed(dir + " is not a directory")

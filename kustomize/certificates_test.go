@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestCertificatesInPods: if quorate issues the certificates, the pods of each profile mount them so that the process can read
-// the keys, and only the answers to probes are unencrypted.
+// The database process must be able to read the keys, and only the probe endpoint may be plaintext.
 func TestCertificatesInPods(t *testing.T) {
 	for _, name := range []string{"three", "members", "perzone"} {
 		for security, mode := range map[string]any{
@@ -37,7 +36,6 @@ func TestCertificatesInPods(t *testing.T) {
 	}
 }
 
-// TestCommandsOfASecureDatabase: every command of a profile connects to the database as its topology requires.
 func TestCommandsOfASecureDatabase(t *testing.T) {
 	for _, name := range []string{"three", "members"} {
 		top := topology(t, name)
@@ -62,7 +60,7 @@ func TestCommandsOfASecureDatabase(t *testing.T) {
 	}
 }
 
-// TestOptionalCertificates: members use http among themselves, and clients can connect with certificates or without.
+// Peers use plaintext, and clients can connect with or without certificates.
 func TestOptionalCertificates(t *testing.T) {
 	top := topology(t, "members")
 	top.Spec.TLS = regions.TLS{Mode: regions.TLSBuiltin, Certificates: regions.CertificatesOptional}

@@ -10,14 +10,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CheckPools checks that the built objects of a cluster have what its topology says about its pools. Each pool needs a
-// StatefulSet of its name with its number of replicas and with spec.image, a RollingUpdate without a partition, ordinals from
-// 0, and a governing Service that finds its pods. No other StatefulSet may exist, since nothing would roll it out in order. It
-// also reports autoscalers of a pool, Jobs that delete themselves, and values that API servers refuse or that cannot be meant.
-// objects are as build.Objects returns them. The error lists everything found, each with the cluster.
+// CheckPools validates a cluster's built objects (from build.Objects) against its pools. Each pool needs a StatefulSet with its name,
+// replica count and image, RollingUpdate without a partition, ordinals from 0, and a governing Service that selects its pods. Any other
+// StatefulSet is an error, because quorate would not coordinate its rollout. Autoscalers of a pool, Jobs with a TTL, and invalid or
+// implausible values are also errors. The error lists every problem with its cluster.
 func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map[string]any) error {
 	if errs := checkVersions(objects); len(errs) > 0 {
-		return asError(inCluster(c, errs)) // nothing else would be right then
+		return asError(inCluster(c, errs)) // the other checks would report follow-on errors
 	}
 	sets := map[string]map[string]any{}
 	for _, o := range objects {
@@ -50,7 +49,6 @@ func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map
 	return asError(inCluster(c, errs))
 }
 
-// inCluster adds the cluster to each problem, so that each can be read alone.
 func inCluster(c regions.Cluster, errs []error) *multierror.Error {
 	var all *multierror.Error
 	for _, err := range errs {
@@ -67,7 +65,7 @@ func asError(all *multierror.Error) error {
 	return all.ErrorOrNil()
 }
 
-// wantedImage is the image that a pool's StatefulSet must have; empty: any.
+// wantedImage is the image that a pool's StatefulSet must run. An empty image accepts any.
 type wantedImage struct{ container, image string }
 
 func imageOf(t *regions.Topology, p Profile, c regions.Cluster) wantedImage {
@@ -99,7 +97,7 @@ func checkSet(set map[string]any, pool regions.PoolSize, want wantedImage) []err
 	return errs
 }
 
-// isIn reports whether a container has the wanted image. If no container is named, any may have it.
+// isIn reports whether a container has the expected image and, if one is set, the expected name.
 func (w wantedImage) isIn(container map[string]any) bool {
 	return container["image"] == w.image && (w.container == "" || container["name"] == w.container)
 }
@@ -109,7 +107,7 @@ func containers(set map[string]any) []map[string]any {
 	return listOf(pod, "containers")
 }
 
-// field returns the value at a path in nested objects, or nil if there is none.
+// field returns the value at a path, or nil.
 func field(object map[string]any, keys ...string) any {
 	var v any = object
 	for _, key := range keys {

@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// checkAutoscaled reports everything that scales a pool by itself. There are many kinds of autoscalers, and new ones appear;
-// all of them have a field that names what they scale.
+// checkAutoscaled reports autoscalers that target a pool. It detects them by their target reference, so that unknown kinds are covered.
 func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error {
 	var errs []error
 	isPool := func(ref any) (string, bool) {
@@ -41,8 +40,7 @@ func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error
 
 const verticalAutoscaler = "VerticalPodAutoscaler"
 
-// changesPods reports whether an object is an active autoscaler: not one that only gives advice, and not of another kind with a
-// targetRef, such as a policy.
+// changesPods excludes recommendation-only autoscalers and other kinds with a targetRef, such as policies.
 func changesPods(object map[string]any) bool {
 	kind, _ := object["kind"].(string)
 	mode := field(object, "spec", "updatePolicy", "updateMode")

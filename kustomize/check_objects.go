@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// checkNamed reports what would leave the replicas of a pool's StatefulSet without names: their ordinals must start at 0, and
-// their addresses are read from the EndpointSlices of the governing Service.
+// checkNamed checks what replicas need to get DNS records: ordinals that start at 0, and a governing Service whose EndpointSlices list
+// the pods.
 func checkNamed(set map[string]any, objects []map[string]any) []error {
 	name := nameOf(set)
 	var errs []error
@@ -51,8 +51,7 @@ func checkGoverned(set map[string]any, objects []map[string]any) error {
 	return nil
 }
 
-// anotherService is the advice about a Service that does not find all pods of its StatefulSet. That may be intended: Patroni
-// has a Service that only leads to the leader.
+// anotherService is the advice for a Service that does not select all pods. That may be intentional: Patroni has a leader-only Service.
 const anotherService = "fix the selector. If the Service intentionally selects only the leader, set spec.serviceName to a headless " +
 	"Service that selects all pods"
 
@@ -63,7 +62,7 @@ func labelText(key string, value any, has bool) string {
 	return fmt.Sprintf("%s=%v", key, value)
 }
 
-// checkJobTTL reports Jobs that every run would create again: right after a run, the next plan must be empty.
+// checkJobTTL reports Jobs that every apply would recreate. The plan must be empty after an apply.
 func checkJobTTL(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {

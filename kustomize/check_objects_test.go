@@ -18,7 +18,6 @@ metadata: {name: db}
 spec: {clusterIP: None, selector: {app: db}, ports: [{port: 1}]}
 `
 
-// TestShapesRefused: a cluster would accept these objects, but quorate could not name, count or leave alone their replicas.
 func TestShapesRefused(t *testing.T) {
 	replaced := func(old, text string) string { return strings.Replace(set+headless, old, text, 1) }
 	tests := []struct{ name, manifests string }{
@@ -93,7 +92,6 @@ func resizer(policy string) string {
 		"spec: {" + policy + "targetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db}}\n"
 }
 
-// TestProblemsNameTheirCluster: each of several problems can be read alone, and all are in one list.
 func TestProblemsNameTheirCluster(t *testing.T) {
 	top := generic()
 	top.Spec.Regions[0].Clusters = append(top.Spec.Regions[0].Clusters, top.Spec.Regions[0].Clusters[0])
@@ -106,7 +104,6 @@ func TestProblemsNameTheirCluster(t *testing.T) {
 	golden.Assert(t, told(err)+"\n", "errors-clusters.golden")
 }
 
-// TestSameDirectoryUnderTwoNames: users of kustomize make variants of one directory with prefixes.
 func TestSameDirectoryUnderTwoNames(t *testing.T) {
 	top := generic()
 	top.Spec.Regions[0].Clusters[0].Pools = map[string]int{"a-db": 1, "b-db": 1}
@@ -124,7 +121,7 @@ func TestSameDirectoryUnderTwoNames(t *testing.T) {
 	}
 }
 
-// TestManifestWithoutName: kustomize would only say that the file is not a directory.
+// kustomize would only report that the file is not a directory.
 func TestManifestWithoutName(t *testing.T) {
 	top := generic()
 	_, err := kustomize.Render(top, profile(t, top), fstest.MapFS{

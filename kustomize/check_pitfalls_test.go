@@ -18,7 +18,7 @@ func TestPitfallsOfOwnManifests(t *testing.T) {
 	const mounted = `containers: [{name: db, volumeMounts: [{name: data, mountPath: /data}]}]`
 	const claims = `, volumeClaimTemplates: [{metadata: {name: data}}]`
 	for name, test := range map[string]struct {
-		pod, rest string // of the pod's spec, and of the StatefulSet's
+		pod, rest string // fields of the pod spec and of the StatefulSet spec
 		replicas  int
 		want      []string
 	}{

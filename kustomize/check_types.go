@@ -22,18 +22,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// kinds are the kinds of objects from which a database is usually made.
+// kinds has the API groups that database manifests usually use.
 var kinds = sync.OnceValue(func() *runtime.Scheme { //nolint:gochecknoglobals // made once, never changed
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, policyv1.AddToScheme} {
 		if err := add(scheme); err != nil {
-			panic(err) // two types with the same name in k8s.io/api
+			panic(err) // duplicate type name in k8s.io/api
 		}
 	}
 	return scheme
 })
 
-// checkVersions reports kinds of Kubernetes itself with an API version that servers do not have, or no longer have, such as apps/v1beta1.
+// checkVersions reports built-in kinds with an API version that is not served, such as apps/v1beta1.
 func checkVersions(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
@@ -53,8 +53,8 @@ func checkVersions(objects []map[string]any) []error {
 	return errs
 }
 
-// checkTypes reports values of a type that every API server refuses, such as the number 7000 in an environment variable. People
-// who apply to several clusters should learn that before the first one has half of the objects.
+// checkTypes reports values that the API server would reject for their type, such as a number in an environment variable, before any
+// cluster is partially applied.
 func checkTypes(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
@@ -71,7 +71,7 @@ func checkTypes(objects []map[string]any) []error {
 	return errs
 }
 
-// explainType says which value has another type than its field. It returns nil if none does.
+// explainType returns an error that locates a value of the wrong type, or nil.
 func explainType(object map[string]any, typed any) error {
 	encoded, err := json.Marshal(object)
 	if err != nil {
@@ -105,7 +105,7 @@ func explainType(object map[string]any, typed any) error {
 	return fmt.Errorf("%s is %s, which is the wrong type for this field", place, said)
 }
 
-// badQuantity returns the first amount of a resource that Kubernetes cannot read, and where it is, since the decoder does not say.
+// badQuantity locates the first unparsable resource quantity, which the decoder's error does not do.
 func badQuantity(object map[string]any) (place, name, value string) {
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		switch part := object[key].(type) {
@@ -130,7 +130,7 @@ func badQuantity(object map[string]any) (place, name, value string) {
 	return "", "", ""
 }
 
-// noText returns the keys in a mapping whose values are not text, and the first such value, since the decoder only names the mapping.
+// noText returns the keys with non-string values and the first such value. The decoder's error names only the mapping.
 func noText(mapping any) (keys []string, first any) {
 	values, _ := mapping.(map[string]any)
 	for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -144,7 +144,6 @@ func noText(mapping any) (keys []string, first any) {
 	return keys, first
 }
 
-// kindOf returns the JSON name for the type of a value.
 func kindOf(value any) string {
 	switch value.(type) {
 	case bool:
@@ -157,7 +156,7 @@ func kindOf(value any) string {
 	return "number"
 }
 
-// checkUnits reports quantities that Kubernetes accepts, but with which no replica starts.
+// checkUnits reports quantities that Kubernetes accepts but that no replica can start with.
 func checkUnits(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// checkWorkloads reports what every API server refuses in the kinds that run pods, and images with which no pod can start. A
-// test in package kube checks these rules against a real API server. Kinds of others have rules of their own.
+// checkWorkloads reports built-in workloads that the API server would reject, and invalid images. Custom resources are skipped. A test in
+// package kube verifies these rules against a real API server.
 func checkWorkloads(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
@@ -48,7 +48,7 @@ func checkWorkload(object map[string]any) []error {
 	return append(errs, checkContainers(template, listOf(spec, "volumeClaimTemplates"))...)
 }
 
-// checkSelector checks the selector: unlike earlier versions, apps/v1 does not derive it from the labels of the pods.
+// checkSelector requires an explicit selector that matches the pod labels; apps/v1 does not default it.
 func checkSelector(spec, template map[string]any) error {
 	var selector metav1.LabelSelector
 	var pods metav1.ObjectMeta
@@ -56,7 +56,7 @@ func checkSelector(spec, template map[string]any) error {
 	meta, _ := template["metadata"].(map[string]any)
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(written, &selector) != nil ||
 		runtime.DefaultUnstructuredConverter.FromUnstructured(meta, &pods) != nil {
-		return nil // a value of the wrong type, which checkTypes reports
+		return nil // checkFieldTypes reports this
 	}
 	if len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return errors.New("spec.selector is required: add selector: {matchLabels: …} with the labels of the pod template")
@@ -79,7 +79,7 @@ func checkRestarts(template map[string]any) error {
 	return nil
 }
 
-// checkContainers checks the containers of pods. claims are the volumes that a StatefulSet creates for each pod.
+// checkContainers validates the containers of a pod template. pvcs are the StatefulSet's volumeClaimTemplates.
 func checkContainers(template map[string]any, claims []map[string]any) []error {
 	pod, _ := template["spec"].(map[string]any)
 	volumes, seen := map[any]bool{}, map[any]bool{}
@@ -107,7 +107,7 @@ func checkContainers(template map[string]any, claims []map[string]any) []error {
 	return errs
 }
 
-// checkDashes reports a flag in which a word processor has inserted a long dash: the program would take it for an ordinary word.
+// checkDashes reports a flag that starts with a typographic dash, which the program would treat as a positional argument.
 func checkDashes(name any, container map[string]any) error {
 	for _, key := range []string{"command", "args"} {
 		words, _ := container[key].([]any)
@@ -122,7 +122,7 @@ func checkDashes(name any, container map[string]any) error {
 	return nil
 }
 
-// listOf returns the mappings in a list.
+// listOf returns the mappings in the list at key.
 func listOf(object map[string]any, key string) []map[string]any {
 	list, _ := object[key].([]any)
 	var out []map[string]any
@@ -134,14 +134,14 @@ func listOf(object map[string]any, key string) []map[string]any {
 	return out
 }
 
-// checkImage reports an image that no kubelet can pull (InvalidImageName).
+// checkImage reports an image that would fail with InvalidImageName.
 func checkImage(container, image any) error {
 	name, _ := image.(string)
 	if name == "" {
 		return fmt.Errorf("container %v has no image: set the image field", container)
 	}
 	if strings.TrimSpace(name) == "" {
-		return nil // others fill it in, such as an image trigger of OpenShift
+		return nil // set by a controller, such as an OpenShift image trigger
 	}
 	if _, err := reference.ParseNormalizedNamed(name); err != nil {
 		if left := regions.Unfilled(name); left != "" {

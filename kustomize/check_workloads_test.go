@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// checked returns what is wrong with the objects of a base for a single cluster.
+// checked renders and builds a single-cluster base, and runs CheckPools.
 func checked(t *testing.T, manifests string) error {
 	t.Helper()
 	top := generic()
@@ -24,8 +24,7 @@ func checked(t *testing.T, manifests string) error {
 	return kustomize.CheckPools(top, profile(t, top), top.Spec.Regions[0].Clusters[0], mustBuild(t, r, "overlays/c"))
 }
 
-// What every API server refuses is found before the first cluster has half of the objects. A test of package kube sends the
-// same files to a real one.
+// A test in package kube sends the same files to a real API server.
 func TestRefusedByEveryAPIServer(t *testing.T) {
 	files, err := filepath.Glob("testdata/refused/*.yaml")
 	assert.NilError(t, err)
@@ -42,7 +41,7 @@ func TestRefusedByEveryAPIServer(t *testing.T) {
 	}
 }
 
-// Kinds of other makers look alike, and have rules of their own: their controllers fill in what is missing.
+// Custom resources can resemble workloads, but their controllers fill in missing fields.
 func TestKindsOfOthers(t *testing.T) {
 	others := set + headless
 	for _, kind := range []string{
@@ -58,7 +57,7 @@ func TestKindsOfOthers(t *testing.T) {
 	assert.ErrorContains(t, checked(t, set+headless+timetable), "0 for Sunday")
 }
 
-// An image with a variable left in starts no pod, wherever it stands; what is for the shell of a container stays.
+// Variables in container arguments are allowed, because a shell may expand them.
 func TestImagesThatNobodyFilledIn(t *testing.T) {
 	left := strings.Replace(set+headless, `image: "db:1"}]`,
 		`image: "db:1", args: ["$HOME ${PORT}"]}, {name: side, image: "side:${TAG}"}]`, 1)
@@ -70,7 +69,6 @@ func TestImagesThatNobodyFilledIn(t *testing.T) {
 	assert.ErrorContains(t, checked(t, encrypted), "Secret key")
 }
 
-// Hooks of charts for removals, for the way back and for tests are no part of an installation; the others are.
 func TestHooksOfCharts(t *testing.T) {
 	hooks := map[string]bool{
 		"helm.sh/hook: pre-delete": false, "helm.sh/hook: 'post-rollback, post-delete'": false, "helm.sh/hook: test": false,

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// component reads a component with everything on which it builds. All of it must be beside the topology: something that is
-// fetched during the build could change after the plan was approved.
+// component reads a component and everything that it includes. All of it must be in the topology's directory, because remote content
+// could change after the plan is approved.
 func (r *besideReader) component(dir string) error {
 	if err := r.kustomization(dir); err != nil {
 		return err
@@ -28,7 +28,7 @@ func (r *besideReader) component(dir string) error {
 	return nil
 }
 
-// kustomization reads a kustomize directory and the others that it names, each once.
+// kustomization reads a kustomize directory and the directories that it includes, each once.
 func (r *besideReader) kustomization(dir string) error {
 	if r.checked[dir] {
 		return nil
@@ -72,7 +72,7 @@ func (r *besideReader) kustomization(dir string) error {
 	return nil
 }
 
-// entry reads an entry in a list of a kustomization: a file in its directory, or another kustomize directory.
+// entry reads a list entry of a kustomization: a file in its directory, or another kustomize directory.
 func (r *besideReader) entry(file string, entry *yaml.Node) error {
 	target := path.Join(path.Dir(file), entry.Value)
 	if _, isFile := r.files[target]; isFile || strings.ContainsAny(entry.Value, "\n{") {
@@ -88,7 +88,6 @@ func (r *besideReader) entry(file string, entry *yaml.Node) error {
 	return nil
 }
 
-// mapping returns the content of a kustomization file.
 func (r *besideReader) mapping(file string) (*yaml.Node, error) {
 	if err := r.toUTF8(file); err != nil {
 		return nil, err
@@ -106,7 +105,7 @@ func (r *besideReader) mapping(file string) (*yaml.Node, error) {
 	return doc.Content[0], nil
 }
 
-// remoteFile finds a file that kustomize would fetch: a URL in a field for names of files.
+// remoteFile returns the first URL in a field that references files, or nil.
 func remoteFile(n *yaml.Node) *yaml.Node {
 	for i, value := range n.Content {
 		if n.Kind == yaml.MappingNode {
@@ -124,8 +123,7 @@ func remoteFile(n *yaml.Node) *yaml.Node {
 	return nil
 }
 
-// namesFiles reports whether a field of a kustomization, or a field inside it, may contain names of files
-// (sigs.k8s.io/kustomize/api/types, Kustomization).
+// namesFiles reports whether a kustomization field, at any depth, can hold file names (sigs.k8s.io/kustomize/api/types).
 func namesFiles(field string) bool {
 	switch field {
 	case "patch", "literals", "options", "labels", "commonLabels", "commonAnnotations", "images", "target", "source", "targets", "name",
@@ -135,5 +133,4 @@ func namesFiles(field string) bool {
 	return true
 }
 
-// contains reports whether a file is in a directory or below it.
 func contains(dir, name string) bool { return strings.HasPrefix(name, dir+"/") }

@@ -1,6 +1,6 @@
 package kustomize
 
-// AuthorityDir is the former name of NameServerDir.
+// AuthorityDir is the previous name of NameServerDir.
 //
 // Deprecated: use NameServerDir.
 func (o Overlay) AuthorityDir() string { return o.NameServerDir() }

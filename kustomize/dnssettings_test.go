@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// Where the pods ask the name servers of the topology, the search list and the options of the base still count.
 func TestDNSSettingsOfTheBase(t *testing.T) {
 	const own = "[db.svc.corp.example, svc.corp.example]"
 	const dnsPatch = "apiVersion: apps/v1\n    kind: StatefulSet\n    metadata: {name: db}\n    spec: {template: {spec: {dnsConfig: " +
@@ -18,7 +17,7 @@ func TestDNSSettingsOfTheBase(t *testing.T) {
 	tests := []struct {
 		name, podSpec, kustomization string
 		searches                     []string
-		options                      string // name=value of the last one
+		options                      string // name=value of the last option
 	}{
 		{"not set", "", "", cluster, "ndots=1"},
 		{"another cluster domain", "dnsConfig: {searches: " + own + "}, ", "", corp, "ndots=1"},

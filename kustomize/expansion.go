@@ -13,15 +13,13 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// fileTemplate is the template of one file. It is written for text/template, but executed by the code here: text/template calls
-// methods of values by name, so the linker would have to keep the methods of all types, which made quorate half as large again.
-// Here values are plain data, and only those parts of the language are supported that the profiles use.
+// fileTemplate is the template of one file, in the subset of text/template syntax that the profiles use. It has its own executor because
+// text/template calls methods by name, which disables the linker's dead code elimination and makes the binary 50% larger.
 type fileTemplate struct {
 	name  string
-	trees map[string]*parse.Tree // its own by its name, and those that the profiles share
+	trees map[string]*parse.Tree // by name, including the shared templates
 }
 
-// functions returns the functions that a template can call.
 func functions() map[string]any {
 	return map[string]any{
 		"scalar": scalar, "each": joinReplicas, "since": since, "print": fmt.Sprint, "index": index,
@@ -33,7 +31,7 @@ func functions() map[string]any {
 	}
 }
 
-// parseTemplate reads a template of a profile. It may use the templates that the profiles share.
+// parseTemplate parses a profile template together with the shared templates.
 func parseTemplate(name, source string) (fileTemplate, error) {
 	m := fileTemplate{name: name, trees: map[string]*parse.Tree{}}
 	shared, err := fs.Glob(profiles.Shared(), "*.tmpl")
@@ -58,14 +56,12 @@ func (m fileTemplate) parse(name, source string) error {
 	return err
 }
 
-// expand writes the file with these values.
 func (m fileTemplate) expand(v any) ([]byte, error) {
 	var out bytes.Buffer
 	err := m.call(&out, m.name, v)
 	return out.Bytes(), err
 }
 
-// call executes the template of this name.
 func (m fileTemplate) call(out *bytes.Buffer, name string, v any) error {
 	tree := m.trees[name]
 	if tree == nil {
@@ -74,11 +70,10 @@ func (m fileTemplate) call(out *bytes.Buffer, name string, v any) error {
 	return m.walk(out, scope{dot: v, variables: map[string]any{"$": v}}, tree.Root)
 }
 
-// errUnsupported is the error for features of text/template that are not supported here.
 var errUnsupported = errors.New("this syntax is not supported in manifest templates")
 
 func (m fileTemplate) walk(out *bytes.Buffer, s scope, list *parse.ListNode) error {
-	if list == nil { // there is no else
+	if list == nil { // no else branch
 		return nil
 	}
 	for _, node := range list.Nodes {
@@ -122,13 +117,13 @@ func (m fileTemplate) write(out *bytes.Buffer, s scope, node parse.Node) error {
 	return m.at(node, errUnsupported)
 }
 
-// at adds to an error where in the template it happened.
+// at adds the node's position in the template to an error.
 func (m fileTemplate) at(node parse.Node, err error) error {
 	place, text := m.trees[m.name].ErrorContext(node)
 	return fmt.Errorf("%s: %s: %w", place, text, err)
 }
 
-// repeat executes the body once for each element of a list, or of a map in the order of its keys.
+// repeat iterates over a list, or over a map in key order.
 func (m fileTemplate) repeat(out *bytes.Buffer, s scope, n *parse.RangeNode) error {
 	over, err := s.pipe(&parse.PipeNode{Cmds: n.Pipe.Cmds})
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"text/template"
 )
 
-// What a template gives is what text/template makes of it, spaces included.
 func TestExpansionIsThatOfTextTemplate(t *testing.T) {
 	const text = `{{/* Nothing is written of this. */ -}}
 {{define "part"}}
@@ -55,7 +54,6 @@ name: {{scalar .Name}} {{scalar "yes"}} {{print .Name "-" .Ports.http 1}}
 	}
 }
 
-// What a template asks for and is not there is an error that tells the place, and no panic.
 func TestExpansionRefuses(t *testing.T) {
 	for _, source := range []string{
 		`{{.Nothing}}`, `{{.Ports.nothing}}`, `{{.Name.More}}`, `{{scalar}}`, `{{scalar 1}}`, `{{scalar .Ports}}`,

@@ -6,13 +6,12 @@ import (
 	"text/template/parse"
 )
 
-// scope is what a part of a template can see.
 type scope struct {
 	dot       any
-	variables map[string]any // by name, with the dollar sign
+	variables map[string]any // names include the dollar sign
 }
 
-// pipe returns the value of the expression between the braces: a single value or call.
+// pipe evaluates an action, which must be a single value or function call.
 func (s scope) pipe(p *parse.PipeNode) (any, error) {
 	if p == nil || len(p.Cmds) != 1 || len(p.Decl) > 0 {
 		return nil, errUnsupported
@@ -53,7 +52,7 @@ func (s scope) value(node parse.Node) (any, error) {
 	return nil, errUnsupported
 }
 
-// member follows a path of names into a value: fields of structs, and elements of maps, which must exist.
+// member follows a path of struct fields and map keys, all of which must exist. Methods are not supported.
 func member(v any, names []string) (any, error) {
 	for _, name := range names {
 		within, found := reflect.ValueOf(v), reflect.Value{}
@@ -62,7 +61,7 @@ func member(v any, names []string) (any, error) {
 			found = within.FieldByName(name)
 		case reflect.Map:
 			found = within.MapIndex(reflect.ValueOf(name))
-		default: // nothing else has members
+		default: // other kinds have no fields
 		}
 		if !found.IsValid() {
 			return nil, fmt.Errorf("type %T has no field or key %s", v, name)
@@ -72,7 +71,7 @@ func member(v any, names []string) (any, error) {
 	return v, nil
 }
 
-// index returns an element of a list or a map. For a missing element of a map it returns the zero value.
+// index returns a list element or a map value. A missing map key yields the zero value.
 func index(of, key any) (any, error) {
 	v := reflect.ValueOf(of)
 	i, byPlace := key.(int)
@@ -88,7 +87,7 @@ func index(of, key any) (any, error) {
 	return nil, fmt.Errorf("value of type %T has no element %v", of, key)
 }
 
-// truth reports whether a value counts as true: it is neither empty nor zero.
+// truth reports whether a value is neither empty nor zero.
 func truth(v any) bool {
 	switch value := reflect.ValueOf(v); value.Kind() {
 	case reflect.Map, reflect.Slice:
@@ -98,7 +97,7 @@ func truth(v any) bool {
 	}
 }
 
-// invoke calls a function of a template, which returns a value and perhaps an error.
+// invoke calls a function that returns a value and optionally an error.
 func invoke(function any, arguments []any) (any, error) {
 	f := reflect.ValueOf(function)
 	takes := f.Type()

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestMembersListenWhereTheyAreReached: names may give a pod's IPv6 address where its Service publishes one. A changed flag restarts every
-// replica, so that nothing changes where it does not: topologies had ranges of both families before they could have patches.
+// Members must listen on IPv6 if their Service publishes IPv6 addresses. Otherwise the flag must not change, even with dual-stack pod
+// CIDRs, because that would restart every replica.
 func TestMembersListenWhereTheyAreReached(t *testing.T) {
 	both := []string{"10.2.0.0/16", "fd00:2::/48"}
 	families := []regions.Patch{{
@@ -41,7 +41,7 @@ func TestMembersListenWhereTheyAreReached(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkListens(t, top, p, c.host)
-			// Additions are judged beside the same overlay without them.
+			// Additions are validated against the same overlay without them, so the address must not differ.
 			checkListens(t, top.WithAdditions("", nil), p, c.host)
 		})
 	}

@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 )
 
-// Released versions hashed a profile as the JSON of its Go struct, which includes how its commands connect to the database. That JSON is
-// kept in the profile's directory former/, with placeholders for the parts that depend on the topology. A newer profile has no such files.
+// Released versions hashed the JSON of a profile's Go struct, including its connection settings. The profile's former/ directory keeps
+// that JSON, with placeholders for the parts that depend on the topology. Newer profiles have no such files.
 
-// formerDigest returns the digest that commit 15f7125 wrote into saved plans for this profile, or "" if the profile did not exist.
+// formerDigest returns the digest that commit 15f7125 wrote into saved plans, or "" if the profile did not exist then.
 func formerDigest(dir fs.FS, how hooks.ConnectionOptions) (string, error) {
 	text, err := readFormerDefinition(dir, "former", hooks.ConnectionOptions{CertDir: how.CertDir})
 	if text == "" {
@@ -24,7 +24,7 @@ func formerDigest(dir fs.FS, how hooks.ConnectionOptions) (string, error) {
 	return hashText(strings.NewReplacer("@advertised@", how.AdvertisedScheme, "/@certificates@", how.CertDir).Replace(text)), nil
 }
 
-// releasedDigest is formerDigest for commit 94c3d5b9, whose definition contains the digest of 15f7125.
+// releasedDigest returns the digest of commit 94c3d5b9, whose definition includes v1Digest.
 func releasedDigest(dir fs.FS, how hooks.ConnectionOptions, former string) (string, error) {
 	text, err := readFormerDefinition(dir, "former/94c3d5b9", how)
 	if text == "" {

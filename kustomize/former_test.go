@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 )
 
-// TestNewProfileHasNoFormerDefinition: a database can be added without one, and a former definition without certificates serves both.
+// A new profile needs no legacy definition, and the plain variant is the fallback for TLS.
 func TestNewProfileHasNoFormerDefinition(t *testing.T) {
 	t.Parallel()
 	digest, err := formerDigest(fstest.MapFS{}, hooks.ConnectionOptions{AdvertisedScheme: "http"})

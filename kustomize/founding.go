@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// FoundingList returns the list with which the replicas of a topology found their database.
+// FoundingList returns the member list with which the replicas bootstrap the database.
 func FoundingList(t *regions.Topology, p Profile) regions.MemberList {
 	var entries []string
 	for _, host := range replicaNames(t) {
@@ -16,8 +16,8 @@ func FoundingList(t *regions.Topology, p Profile) regions.MemberList {
 	return regions.FoundingList(entries)
 }
 
-// FoundingFile returns the path of the file with which people who install by hand let the replicas of a cluster found the database.
-// No overlay names it: whoever applies the overlays again and again would open the list each time.
+// FoundingFile returns the path of the ConfigMap manifest that enables bootstrapping in a manual installation. No overlay includes it,
+// because every apply would re-enable bootstrapping.
 func FoundingFile(cluster string) string { return path.Join("founding", cluster+".yaml") }
 
 const foundingText = `%[1]s
@@ -39,7 +39,7 @@ data:
   %[7]s: %[8]q
 `
 
-// renderFounding writes these files, if the topology needs them.
+// renderFounding does nothing unless quorate manages the member list.
 func renderFounding(files map[string][]byte, t *regions.Topology, p Profile) {
 	if !t.RunsListMembers() {
 		return
@@ -52,7 +52,7 @@ func renderFounding(files map[string][]byte, t *regions.Topology, p Profile) {
 	}
 }
 
-// memberList returns the name of the ConfigMap with the list of members; empty if there is none.
+// memberList returns "" unless quorate manages the member list.
 func memberList(t *regions.Topology) string {
 	if !t.RunsListMembers() {
 		return ""

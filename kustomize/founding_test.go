@@ -23,7 +23,6 @@ func dynamic(t *testing.T, name string) *regions.Topology {
 	return top
 }
 
-// podTemplates returns those of a cluster's replicas, one for each StatefulSet.
 func podTemplates(t *testing.T, top *regions.Topology, cluster string) []map[string]any {
 	t.Helper()
 	var out []map[string]any
@@ -36,7 +35,7 @@ func podTemplates(t *testing.T, top *regions.Topology, cluster string) []map[str
 	return out
 }
 
-// etcd exits if it has a flag beside its variable, and founds a database of its own if it has neither.
+// etcd exits if both a flag and its variable are set, and bootstraps a separate cluster if neither is.
 func TestTheListComesFromVariablesAlone(t *testing.T) {
 	for _, name := range []string{"members", "perzone-members"} {
 		top := dynamic(t, name)
@@ -68,7 +67,7 @@ func TestOtherMembersChangeNoPod(t *testing.T) {
 	}
 }
 
-// Certificates, policies and name servers name the other clusters, or might. None of that reaches the pods of the replicas.
+// Certificates, NetworkPolicies and DNS servers may depend on the other clusters, but the replicas' pods must not.
 func TestAnotherRegionChangesNoPod(t *testing.T) {
 	in := func(regionsOf int) *regions.Topology {
 		top := dynamic(t, "members")
@@ -87,7 +86,7 @@ func TestAnotherRegionChangesNoPod(t *testing.T) {
 	assert.DeepEqual(t, certificates.For(three, home, facts), certificates.For(two, home, facts))
 }
 
-// The founders are those of the static list, and no overlay brings their ConfigMap back.
+// The bootstrap members equal the static list, and no overlay includes their ConfigMap.
 func TestFoundingFiles(t *testing.T) {
 	top := dynamic(t, "members")
 	static, _ := etcd(t).Members.Listed(podTemplates(t, topology(t, "members"), "no1")[0])
@@ -104,7 +103,7 @@ func TestFoundingFiles(t *testing.T) {
 	}
 }
 
-// TestRenderGolden holds these files to what they were before there was the field.
+// TestRenderGolden covers the content of these files.
 func TestStaticMembershipIsNone(t *testing.T) {
 	top := topology(t, "members")
 	without := render(t, top).Files
@@ -121,7 +120,7 @@ func TestPatchesLeaveTheListAlone(t *testing.T) {
 		"{op: add, path: " + container + "/env/-, value: {name: ETCD_LOG_LEVEL, value: warn}}":            false,
 		"{op: add, path: " + container + "/args/-, value: --initial-cluster-state=new}":                   true,
 		"{op: add, path: " + container + "/command/-, value: '--initial-cluster=a=http://a:2380'}":        true,
-		"{op: add, path: " + container + "/env/-, value: {name: ETCD_INITIAL_CLUSTER_STATE, value: new}}": true, // the last one counts
+		"{op: add, path: " + container + "/env/-, value: {name: ETCD_INITIAL_CLUSTER_STATE, value: new}}": true, // the last entry wins
 		"{op: add, path: " + container + "/env/1/valueFrom/configMapKeyRef/optional, value: true}":        true,
 		"{op: replace, path: " + container + "/env/1/valueFrom/configMapKeyRef/name, value: other}":       true,
 		"{op: remove, path: " + container + "/env/2}":                                                     true,

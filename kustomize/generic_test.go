@@ -80,7 +80,7 @@ func named(name string) *fstest.MapFile {
 
 func plain(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
 
-// generic returns a topology of one cluster with one pool, "db".
+// generic has one cluster with one pool, "db".
 func generic() *regions.Topology {
 	return &regions.Topology{
 		Metadata: regions.Metadata{Name: "db"},
@@ -93,7 +93,7 @@ func generic() *regions.Topology {
 	}
 }
 
-// told returns what an error says, without the blank lines that a list of errors has around it.
+// told returns an error's message without multierror's blank lines.
 func told(err error) string {
 	return strings.TrimSpace(regexp.MustCompile(`\n\n+`).ReplaceAllString(fmt.Sprint(err), "\n"))
 }

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The topologies of the guide on what clusters need do what it says: their overlays are built, with all that quorate checks.
 func TestGuideOfWhatClustersNeed(t *testing.T) {
 	guide, err := os.ReadFile("../docs/guides/customizing.md")
 	assert.NilError(t, err)
@@ -40,7 +39,7 @@ func TestGuideOfWhatClustersNeed(t *testing.T) {
 	}
 }
 
-// overExample lays the fields of spec that a part of a topology has over those of an example.
+// overExample overrides the spec fields of an example topology with those in part.
 func overExample(t *testing.T, part []byte) *regions.Topology {
 	t.Helper()
 	example, err := os.ReadFile("../docs/examples/bank/topology.yaml")

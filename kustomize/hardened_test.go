@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestNameServerIsHardened asserts of the built objects what docs/reference/name-server.md promises, field by field.
+// The built objects must match docs/reference/name-server.md, field by field.
 func TestNameServerIsHardened(t *testing.T) {
 	top := topology(t, "inside")
 	top.NameServerInCluster().PriorityClassName = "databases"
@@ -54,7 +54,7 @@ func TestNameServerIsHardened(t *testing.T) {
 	}
 }
 
-// TestNameServerNetworkPolicy: questions and metrics from the cluster's pods; to DNS and API servers alone.
+// Ingress is limited to queries and metrics from the cluster's pods, and egress to DNS and API servers.
 func TestNameServerNetworkPolicy(t *testing.T) {
 	port := func(protocol string, port int64) any { return map[string]any{"protocol": protocol, "port": port} }
 	block := func(cidr string) any { return map[string]any{"ipBlock": map[string]any{"cidr": cidr}} }

@@ -6,15 +6,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// helmAdvice is the next step wherever a Helm chart is used in place of manifests.
 const helmAdvice = "quorate does not run Helm: render the chart with `helm template RELEASE CHART --namespace NAMESPACE --values " +
 	"values.yaml > chart.yaml`, and list chart.yaml under resources in a kustomization.yaml"
 
 // helmChartFile marks a directory as a Helm chart.
 const helmChartFile = "Chart.yaml"
 
-// findHelmChart returns the field of a kustomization in dir that makes kustomize run Helm, and its line. The field is empty if there
-// is none. helmGlobals and empty lists do not count, since kustomize ignores them.
+// findHelmChart returns the name and line of the kustomization field that makes kustomize run Helm, or "" if there is none. Like
+// kustomize, it ignores helmGlobals and empty lists.
 func findHelmChart(files map[string][]byte, dir string, root *yaml.Node) (field string, line int) {
 	for _, field := range []string{"helmCharts", "helmChartInflationGenerator"} {
 		if charts := child(root, field); charts != nil && len(charts.Content) > 0 {

@@ -5,11 +5,11 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// issuedCertificate is a certificate that cert-manager issues for the replicas of a cluster.
+// issuedCertificate is a certificate that cert-manager issues for a cluster's replicas.
 type issuedCertificate struct {
 	certificates.Wanted
-	Name   string // of the Certificate, and of the Secret that the pods mount
-	Filled string // of the Secret that cert-manager fills
+	Name   string // names the Certificate, and the Secret that the pods mount
+	Filled string // names the Secret that cert-manager writes
 }
 
 func issuedCertificates(t *regions.Topology, c regions.Cluster, p Profile) []issuedCertificate {

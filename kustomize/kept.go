@@ -13,13 +13,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// zoneLabel is the node label by which a StatefulSet is pinned to a zone.
 const zoneLabel = "topology.kubernetes.io/zone"
 
-// CheckKept checks that components and patches have not changed what quorate and the other replicas rely on: the selectors,
-// ports and names of the profile's objects, and the flags by which a replica is found and learns its place. before has the
-// built objects of a cluster without these additions, and after has those with them. The error lists everything found. With a
-// base of the user's own there is nothing to compare.
+// CheckKept checks that components and patches leave unchanged what quorate and the other replicas depend on: the selectors, ports and
+// names of the profile's objects, and the discovery and locality flags. before and after are a cluster's built objects without and with
+// those additions. The error lists every change. With spec.base nothing is checked.
 func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after []map[string]any) error {
 	if t.Spec.Base != "" {
 		return nil
@@ -31,7 +29,7 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 		}
 		k := kept{what: "StatefulSet " + nameOf(set), before: set, after: manifest.FindObject(after, "StatefulSet", nameOf(set))}
 		if k.after == nil {
-			continue // CheckPools reports that
+			continue // CheckPools reports this
 		}
 		k.fields("spec.selector", "spec.serviceName", "spec.podManagementPolicy", "spec.updateStrategy",
 			"spec.template.spec.dnsConfig.nameservers")
@@ -57,7 +55,7 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 	return asError(inCluster(c, errs))
 }
 
-// kept compares one object with what it was before.
+// kept compares one object before and after patching.
 type kept struct {
 	what          string
 	before, after map[string]any
@@ -69,7 +67,7 @@ func (k *kept) changed(what string, before, after any) {
 		"on this setting", k.what, what, inWords(before), inWords(after)))
 }
 
-// inWords returns a value on one line.
+// inWords formats a value on one line.
 func inWords(v any) string {
 	switch value := v.(type) {
 	case nil:
@@ -91,7 +89,7 @@ func inWords(v any) string {
 	return strings.TrimSpace(out.String())
 }
 
-// fields checks that the values at these paths are unchanged, if there were any.
+// fields requires the values at these paths to be unchanged, if they were set.
 func (k *kept) fields(paths ...string) {
 	for _, at := range paths {
 		keys := strings.Split(at, ".")
@@ -102,7 +100,7 @@ func (k *kept) fields(paths ...string) {
 	}
 }
 
-// labels checks that the labels of the pods are unchanged; more may be added.
+// labels allows labels to be added, but not changed or removed.
 func (k *kept) labels() {
 	before, _ := field(k.before, "spec", "template", "metadata", "labels").(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -112,7 +110,7 @@ func (k *kept) labels() {
 	}
 }
 
-// volumes checks that the data volume is unchanged, since the replicas are known by it; more may be added.
+// volumes allows templates to be added, but not removed or renamed, because a replica's identity is on its data volume.
 func (k *kept) volumes() {
 	names := func(set map[string]any) (out []string) {
 		claims, _ := field(set, "spec", "volumeClaimTemplates").([]any)
@@ -129,7 +127,7 @@ func (k *kept) volumes() {
 	}
 }
 
-// zone checks that every rule for placing a pod still requires the zone of its StatefulSet.
+// zone checks that every node selector term still requires the StatefulSet's availability zone.
 func (k *kept) zone() {
 	pin := func(term any) any {
 		expressions, _ := field(asMap(term), "matchExpressions").([]any)
@@ -154,7 +152,7 @@ func (k *kept) zone() {
 	}
 }
 
-// container compares the database's container: its ports, the flags and variables that the profile fixes, and the variables in the flags.
+// container compares the database container's ports, its fixed flags and variables, and the variables that those flags reference.
 func (k *kept) container(p Profile) {
 	before, after := containerOf(k.before, p.Container), containerOf(k.after, p.Container)
 	if after == nil {
@@ -183,7 +181,7 @@ func (k *kept) variable(name, container string, before, after map[string]any) {
 	}
 }
 
-// ports checks that named ports keep their number; others may be added.
+// ports allows ports to be added, but named ports must keep their numbers.
 func (k *kept) ports(number string, before, after map[string]any, at ...string) {
 	numbers := func(of map[string]any) map[any]any {
 		out := map[any]any{}
@@ -210,7 +208,6 @@ func containerOf(set map[string]any, name string) map[string]any {
 	return nil
 }
 
-// withFlag returns the arguments that set a flag.
 func withFlag(container map[string]any, flag string) []string {
 	var out []string
 	for _, list := range []string{"command", "args"} {
@@ -224,7 +221,7 @@ func withFlag(container map[string]any, flag string) []string {
 	return out
 }
 
-// variableOf returns the last entry with that name, which is the one that the kubelet takes.
+// variableOf returns the last entry with that name, which is the one that the kubelet uses.
 func variableOf(container map[string]any, name string) any {
 	list, _ := container["env"].([]any)
 	for _, v := range slices.Backward(list) {

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// strangers are objects of kinds with the same names as those of Kubernetes.
+// strangers has custom resources whose kinds have the names of built-in kinds.
 const strangers = `---
 apiVersion: apps.kruise.io/v1beta1
 kind: StatefulSet
@@ -29,7 +29,6 @@ metadata: {name: setup}
 spec: {ttlSecondsAfterFinished: 60}
 `
 
-// A StatefulSet of another API group is not a pool of the database, whatever its name is. The same goes for other kinds.
 func TestKindsOfOtherMakers(t *testing.T) {
 	for _, name := range []string{"db", "web"} {
 		top := generic()

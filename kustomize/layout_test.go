@@ -13,10 +13,9 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// pair returns a StatefulSet and its Service in one file.
 func pair() *fstest.MapFile { return plain(strings.ReplaceAll(set+headless, "NAME", "db")) }
 
-// marks makes a kustomization add a label, by which a test can tell that it was read.
+// marks makes a kustomization add a label that shows that it was applied.
 const marks = "\nlabels: [{pairs: {env: prod}}]\n"
 
 // quorate can build every directory that kubectl kustomize can build.
@@ -92,7 +91,7 @@ func TestLayoutsOfBases(t *testing.T) {
 	}
 }
 
-// locked is a directory with a key that others cannot read.
+// locked denies access to *.key files.
 type locked struct{ fstest.MapFS }
 
 func (l locked) ReadFile(name string) ([]byte, error) {
@@ -102,7 +101,7 @@ func (l locked) ReadFile(name string) ([]byte, error) {
 	return l.MapFS.ReadFile(name)
 }
 
-// A topology may be in the directory of its base, and so may what quorate renders. The base must not grow from run to run.
+// The rendered output may be inside the base directory. The base must not grow with every render.
 func TestBaseLeavesOutWhatIsNoManifest(t *testing.T) {
 	top := generic()
 	r, err := kustomize.Render(top, profile(t, top), locked{fstest.MapFS{

@@ -7,15 +7,12 @@ import (
 	"strings"
 )
 
-// errLeadsOut is the error for a link that leads out of its file system.
 var errLeadsOut = errors.New("points outside its directory")
 
-// maxLinks is how many links may be on the way to a file; if there are more, they form a loop. Linux has the same limit
-// (path_resolution(7)).
+// maxLinks detects symlink loops, with the same limit as Linux (path_resolution(7)).
 const maxLinks = 40
 
-// followed returns the path to which a path leads, without any links in it. It follows every link, including those of
-// directories on the way: where a link leads is only known after the links before it were followed.
+// followed resolves every symlink in a path, including those of parent directories, and fails if one leaves root.
 func followed(root fs.FS, name string) (string, error) {
 	at, rest := ".", strings.Split(name, "/")
 	for links := 0; len(rest) > 0; {

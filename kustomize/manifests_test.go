@@ -15,7 +15,7 @@ import (
 const budget = "---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: db, annotations: {note: \"für drei 🗄\"}}\nspec: " +
 	"{maxUnavailable: 1}\n"
 
-// objectsOfBase returns the objects of a base that consists of a kustomization, db.yaml and patch.yaml.
+// objectsOfBase builds a base that consists of a kustomization, db.yaml and patch.yaml.
 func objectsOfBase(t *testing.T, kustomization, manifest, patch string) []map[string]any {
 	t.Helper()
 	top := generic()
@@ -40,7 +40,6 @@ func utf16In(order binary.AppendByteOrder, text string) string {
 	return string(out)
 }
 
-// Editors and shells save the same text in different encodings.
 func TestEncodingsOfManifests(t *testing.T) {
 	const mark = "\ufeff"
 	const kustomization = "resources: [db.yaml]\npatches: [{path: patch.yaml}]\n"
@@ -70,7 +69,7 @@ func TestEncodingsOfManifests(t *testing.T) {
 	}
 }
 
-// exported is what kubectl get all -o yaml --show-managed-fields prints for the pair and its first pod.
+// exported is the output of kubectl get all -o yaml --show-managed-fields.
 const exported = `apiVersion: v1
 kind: List
 metadata: {resourceVersion: ""}
@@ -107,7 +106,6 @@ items:
   status: {replicas: 3}
 `
 
-// What a cluster adds to an object is only true for that object: other clusters would refuse it.
 func TestManifestsFromACluster(t *testing.T) {
 	const pod = "metadata: {name: db-1, uid: p, ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: db, uid: s, controller: " +
 		"true}]}"
@@ -127,7 +125,7 @@ func TestManifestsFromACluster(t *testing.T) {
 	want(t, "a port that others may know", first(at(clients, "spec", "ports"), "nodePort"), int64(30001))
 }
 
-// Some tools write these fields too, but leave them empty: such files stay as they are.
+// Generators write some server-populated fields with empty values.
 func TestManifestsOfToolsStayAsTheyAre(t *testing.T) {
 	text := strings.Replace(strings.ReplaceAll(set+headless, "NAME", "db"), "{name: db}", "{name: db, creationTimestamp: null} # ours", 1) +
 		"status: {}\n"

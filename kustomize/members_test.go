@@ -19,7 +19,7 @@ func etcd(t testing.TB) kustomize.Profile {
 	return p
 }
 
-// The quota is written in bytes, once. Without the setting it is what it always was.
+// The quota flag appears once, in bytes, and defaults to 2Gi.
 func TestEtcdDataQuota(t *testing.T) {
 	const flag = "--quota-backend-bytes="
 	for value, want := range map[string]string{"": "2147483648", "2Gi": "2147483648", "1.5Gi": "1610612736", "5G": "5000000000"} {
@@ -34,7 +34,7 @@ func TestEtcdDataQuota(t *testing.T) {
 	}
 }
 
-// Members compare their data if the topology asks for it. Without that setting the pod template stays the same.
+// Corruption checks are only enabled on request, so the default pod template is unchanged.
 func TestEtcdDataChecks(t *testing.T) {
 	const checks = "--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true"
 	for _, value := range []string{"", regions.DataChecksDisabled, regions.DataChecksEnabled} {
@@ -100,7 +100,6 @@ func TestEtcdHooks(t *testing.T) {
 	}
 }
 
-// What package regions knows about a profile is what the profile says.
 func TestTopologiesKnowStaticProfiles(t *testing.T) {
 	for _, name := range kustomize.ProfileNames() {
 		p, err := kustomize.LoadProfile(name)
@@ -114,7 +113,7 @@ func TestTopologiesKnowStaticProfiles(t *testing.T) {
 	}
 }
 
-// Every pod in every cluster gets the same list of members, each with exactly the URL and name that the member itself advertises.
+// Each entry must have exactly the name and URL that the member advertises.
 func TestMembersAreTheSameEverywhere(t *testing.T) {
 	top := topology(t, "members")
 	var listed []string
@@ -143,7 +142,7 @@ func TestMembersAreTheSameEverywhere(t *testing.T) {
 	}
 }
 
-// The order in the file does not matter, but the number of replicas does: the planner refuses a topology that changes the list.
+// The replica count does change the list, and the planner refuses such a change.
 func TestMembersFollowTheTopology(t *testing.T) {
 	before, moved, grown := topology(t, "members"), topology(t, "members"), topology(t, "members")
 	slices.Reverse(moved.Spec.Regions)
@@ -159,7 +158,7 @@ func TestMembersFollowTheTopology(t *testing.T) {
 	}
 }
 
-// The kubelet's probes of a member do not depend on the others, and they need no shell, since the image has none.
+// A member's probes must not depend on other members or on a shell, which the image lacks.
 func TestEtcdPods(t *testing.T) {
 	set := object(t, built(t, topology(t, "members"), "ea1"), "StatefulSet", "kv")
 	pod := at(set, "spec", "template", "spec")

@@ -20,51 +20,50 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nameServerTemplates are the manifests of the name server inside a cluster. They are expanded with nameServerValues.
+// nameServerTemplates are the manifests of the in-cluster DNS server. They are executed with dnsServerValues.
 //
 //go:embed authority
 var nameServerTemplates embed.FS
 
-// nameServerDir is the kustomize directory of the name server in an overlay.
+// nameServerDir is the DNS server's kustomize directory in an overlay.
 const nameServerDir = "authority"
 
-// The ports inside the name server's pods. The port of the Service is 53.
+// Container ports of the DNS server's pods. The Service port is 53.
 const (
-	nameServerDNSPort    = 1053 // of the forwarder, which pods ask
+	nameServerDNSPort    = 1053 // receives the pods' queries
 	nameServerHealthPort = 1055
-	forwarderHealthPort  = 8080 // the defaults of CoreDNS
+	forwarderHealthPort  = 8080 // CoreDNS defaults
 	forwarderReadyPort   = 8181
 )
 
-// nameServerStateDir is where the name server's container stores what it knows.
 const nameServerStateDir = "/var/lib/quorate"
 
-// NameServerDir returns the kustomize directory of the name server inside the overlay's cluster. It is only rendered if the
-// topology has such name servers (Topology.NameServerInCluster).
+// NameServerDir returns the kustomize directory of the overlay's DNS server. It is only rendered if the topology has in-cluster DNS
+// servers.
 func (o Overlay) NameServerDir() string { return path.Join(o.Dir, nameServerDir) }
 
-// nameServerValues are the values for the name server's templates.
+// nameServerValues are the values of the DNS server's templates, which access the fields by name.
 type nameServerValues struct {
 	Header                                  string
 	Name, Cluster, Namespace, Zone          string
 	Object                                  string // the name of every object
-	Record, Credentials                     string // the names of the record and of the Secret
+	Record, Credentials                     string // the names of the state ConfigMap and the Secret
 	PodAccount, PriorityClass               string
-	OpenShift                               bool  // its namespaces determine the user of the pods
-	APIPorts                                []int // of all API servers; none: not known
+	OpenShift                               bool  // the namespace assigns the pods' UID
+	APIPorts                                []int // empty if unknown
 	CredentialsDir, StateDir, Component     string
 	Image, Forwarder                        string
 	DNSServers, Families                    []string // the Service's addresses, and the family of each
 	PodCIDRs                                []string
-	Limited                                 bool     // the forwarder limits its load
+	Limited                                 bool     // enables the forwarder's load limits
 	Services                                []string // pool=governing Service, sorted
 	Port, DNSPort, HealthPort               int
 	ForwarderHealthPort, ForwarderReadyPort int
-	Topology                                string // canonical
-	Digest                                  string // of the Corefile and of what the topology says about names
+	Topology                                string // in canonical form
+	Digest                                  string // see dnsServerConfigDigest
 }
 
-// renderNameServer writes the name server's directory for one cluster. services has the governing Services by StatefulSet.
+// renderNameServer writes the DNS server's directory for one cluster. services maps StatefulSets to their governing Services.
 func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, services map[string]string) error {
 	v, err := newNameServerValues(services, t, c)
 	if err != nil {
@@ -74,7 +73,7 @@ func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, 
 	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
-	// The Deployment contains the digest of the Corefile, so that has to be written first.
+	// The Deployment contains the digest of the Corefile, so the templates are executed twice.
 	if v.Digest, err = nameServerDigest(t, files[path.Join(to, "Corefile")]); err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
@@ -90,7 +89,7 @@ func newNameServerValues(governing map[string]string, t *regions.Topology, c reg
 		return nameServerValues{}, errors.New("the fields \"dnsServers\" (the server's address) and \"podCIDRs\" (the clients that may " +
 			"query it) are required")
 	}
-	canonical, err := regions.Canonical(t.WithAdditions("", nil)) // it serves names, and reads no files
+	canonical, err := regions.Canonical(t.WithAdditions("", nil)) // the DNS server needs no patches or components
 	if err != nil {
 		return nameServerValues{}, err
 	}
@@ -120,9 +119,8 @@ func newNameServerValues(governing map[string]string, t *regions.Topology, c reg
 	return v, nil
 }
 
-// apiPorts returns the ports of the API servers of all clusters, sorted. It returns none unless the topology has the address of
-// every API server. The usual ports are always included: a policy sees the address behind a Service, which may have another
-// port.
+// apiPorts returns the sorted ports of all API servers, or nil unless the topology has every address. It always includes 443 and 6443,
+// because a NetworkPolicy sees the endpoint behind a Service, whose port may differ.
 func apiPorts(t *regions.Topology) []int {
 	ports := []int{443, 6443}
 	for _, c := range t.OrderedClusters() {
@@ -138,7 +136,7 @@ func apiPorts(t *regions.Topology) []int {
 	return slices.Compact(ports)
 }
 
-// ipFamily returns the family of an address, as a Service names it.
+// ipFamily returns the Service IP family of an address.
 func ipFamily(address string) (string, error) {
 	ip, err := netip.ParseAddr(address)
 	switch {
@@ -150,8 +148,8 @@ func ipFamily(address string) (string, error) {
 	return "IPv6", nil
 }
 
-// nameServerDigest changes whenever the name server's pods have to restart: with the Corefile, and with what the topology says
-// about names. An image or a volume of the database does not matter.
+// nameServerDigest changes whenever the DNS server's pods must restart: with the Corefile and with the topology's DNS records, but not
+// with the database's image or storage.
 func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
 	type cluster struct {
 		Name, Namespace string
@@ -180,7 +178,7 @@ func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
 	return "sha256:" + hex.EncodeToString(sum[:]), nil
 }
 
-// renderedServices returns the governing Services by StatefulSet, in a base from a profile.
+// renderedServices returns the governing Service of each StatefulSet in a built-in base.
 func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]string, error) {
 	tree := newBaseTree(nil, "base")
 	tree.files = files
@@ -189,7 +187,7 @@ func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]
 	if !t.SetPerZone() {
 		return r.services(), asError(r.problems)
 	}
-	r.readDir("base/statefulset", around{}) // only the overlays name it, once for each zone
+	r.readDir("base/statefulset", around{}) // only included by the overlays, once per zone
 	services := r.services()
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {
@@ -199,8 +197,8 @@ func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]
 	return services, asError(r.problems)
 }
 
-// governingServices returns the governing Services of the pools of all clusters, as pool=service, sorted. The names are those
-// in the base; checkServices notices if a patch of the base changes one.
+// governingServices returns pool=service for all pools, sorted. The names come from the base; checkWatchedServices detects a patch that
+// changes one.
 func governingServices(services map[string]string, t *regions.Topology) ([]string, error) {
 	pools := map[string]bool{}
 	for _, c := range t.OrderedClusters() {
@@ -221,7 +219,7 @@ func governingServices(services map[string]string, t *regions.Topology) ([]strin
 	return out, asError(all)
 }
 
-// checkServices checks that the name server in a cluster's built objects watches the Services that govern the built StatefulSets.
+// checkServices checks that the built DNS server watches the governing Services of the built StatefulSets.
 func checkServices(t *regions.Topology, objects []map[string]any) []error {
 	var watched []string
 	governing := map[string]string{}

@@ -6,8 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestPolicyLetsThroughWhatIsNeeded: the policy lets through what is needed and nothing else, in every kind of network. Probes
-// come from the node and port-forwards from the loopback, which no policy covers.
+// Probes and port-forwards are not tested: they come from the node and from loopback, which no NetworkPolicy covers.
 func TestPolicyLetsThroughWhatIsNeeded(t *testing.T) {
 	pod, cache := podAt("10.1.7.7", "shop", nil), elsewhere("10.1.255.1")
 	stranger, server := elsewhere("198.51.100.7"), elsewhere("203.0.113.5")
@@ -63,8 +62,6 @@ func TestPolicyLetsThroughWhatIsNeeded(t *testing.T) {
 	}
 }
 
-// TestPolicyNamesThePortsOfItsContainers: the policy allows exactly the ports on which the containers listen, to which the
-// Service leads, and which the probes use.
 func TestPolicyNamesThePortsOfItsContainers(t *testing.T) {
 	objects := nameServerOf(t, topology(t, "inside"), "par1")
 	listens := map[any]bool{}

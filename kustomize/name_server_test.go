@@ -18,7 +18,7 @@ import (
 
 const nameServerOfOn = "quorate-dns-on"
 
-// TestOverlayBringsTheNameServer: one kubectl apply -k of an overlay includes the name server, byte for byte as in its own directory.
+// The overlay's output contains that of the DNS server's directory, byte for byte.
 func TestOverlayBringsTheNameServer(t *testing.T) {
 	r := render(t, topology(t, "inside"))
 	for _, o := range r.Overlays {
@@ -49,7 +49,7 @@ func TestOverlayBringsTheNameServer(t *testing.T) {
 	}
 }
 
-// nameServerOf returns the built objects of one cluster's name server, by kind.
+// nameServerOf returns the built objects of one cluster's DNS server, by kind.
 func nameServerOf(t testing.TB, top *regions.Topology, cluster string) map[string]map[string]any {
 	t.Helper()
 	out := map[string]map[string]any{}
@@ -65,7 +65,6 @@ func nameServerOf(t testing.TB, top *regions.Topology, cluster string) map[strin
 	return out
 }
 
-// TestNameServerObjects: every object can be found by name and label in the deployment's namespace.
 func TestNameServerObjects(t *testing.T) {
 	objects := nameServerOf(t, topology(t, "inside"), "osl1")
 	for _, kind := range []string{
@@ -95,8 +94,8 @@ func TestNameServerObjects(t *testing.T) {
 	want(t, "the pods' ServiceAccount", at(objects["Deployment"], "spec", "template", "spec", "serviceAccountName"), nameServerOfOn+"-pod")
 }
 
-// TestNameServerMayDoNoMore: the name server can only read the EndpointSlices and one record, and renew its own tokens. The
-// token that leaves the cluster gives no access to Secrets.
+// The DNS server can only read EndpointSlices and the state ConfigMap, and renew its own tokens. The token that leaves the cluster has no
+// access to Secrets.
 func TestNameServerMayDoNoMore(t *testing.T) {
 	reading := []any{"get", "list", "watch"}
 	want(t, "rules", at(nameServerOf(t, topology(t, "inside"), "par1")["Role"], "rules"), []any{
@@ -117,7 +116,6 @@ func TestNameServerMayDoNoMore(t *testing.T) {
 	})
 }
 
-// TestNameServerPodsAreClosed: the pods have no privileges, no writable root file system, and no token unless they need one.
 func TestNameServerPodsAreClosed(t *testing.T) {
 	pod := at(nameServerOf(t, topology(t, "inside"), "par1")["Deployment"], "spec", "template", "spec")
 	want(t, "token", at(pod, "automountServiceAccountToken"), false)
@@ -156,7 +154,6 @@ func TestNameServerPodsAreClosed(t *testing.T) {
 	}
 }
 
-// TestTopologyInTheConfigMap: the topology in the ConfigMap is read back as the one that was rendered.
 func TestTopologyInTheConfigMap(t *testing.T) {
 	top := topology(t, "inside")
 	for _, cluster := range []string{"par1", "osl1"} {
@@ -168,7 +165,6 @@ func TestTopologyInTheConfigMap(t *testing.T) {
 	}
 }
 
-// TestWhatRestartsTheNameServer: the pods only restart for changes of what they answer and for whom.
 func TestWhatRestartsTheNameServer(t *testing.T) {
 	template := func(change func(*regions.Topology)) any {
 		top := topology(t, "inside")
@@ -198,7 +194,6 @@ func TestWhatRestartsTheNameServer(t *testing.T) {
 	}
 }
 
-// TestPodsOfEveryProfileAskTheNameServer: the pods ask the name server directly, unless a stub domain leads to it.
 func TestPodsOfEveryProfileAskTheNameServer(t *testing.T) {
 	for _, name := range []string{"inside", "streams"} {
 		top := topology(t, name)
@@ -225,7 +220,6 @@ func TestPodsOfEveryProfileAskTheNameServer(t *testing.T) {
 	}
 }
 
-// TestNameServerWatchesTheGoverningServices: it watches those of every pool in every cluster.
 func TestNameServerWatchesTheGoverningServices(t *testing.T) {
 	base := func(manifests string, extra string) fstest.MapFS {
 		return fstest.MapFS{"kustomization.yaml": plain("resources: [db.yaml]\n" + extra), "db.yaml": plain(manifests)}
@@ -236,7 +230,7 @@ func TestNameServerWatchesTheGoverningServices(t *testing.T) {
 		name    string
 		base    fstest.MapFS
 		pool    string
-		service string // what the name server watches; empty: the base is refused
+		service string // the watched Service; empty if the base is rejected
 	}{
 		{"plain", base(own, ""), "db", "db=db"},
 		{"renamed", base(own, "namePrefix: my-\nnameSuffix: -x\n"), "my-db-x", "my-db-x=my-db-x"},
@@ -274,7 +268,7 @@ func TestNameServerWatchesTheGoverningServices(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-governing-services.golden")
 }
 
-// The forwarder has limits if the topology asks for them. Without that setting the Corefile and the pods stay the same.
+// Limits are opt-in, so the default Corefile and pods are unchanged.
 func TestForwarderLimits(t *testing.T) {
 	for value, want := range map[string]int{"": 0, regions.ForwarderLimitsDisabled: 0, regions.ForwarderLimitsEnabled: 2} {
 		top := topology(t, "inside")

@@ -7,11 +7,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Charts contain hooks: objects that Helm and Argo CD apply at other times than an installation or an update. `helm template`
-// prints these too.
+// The output of `helm template` includes hooks that Helm and Argo CD do not apply during an installation or upgrade.
 
-// runsAtOtherTimes reports whether an object is a hook only for removals, rollbacks or tests. If it were applied with the rest,
-// a Job for the removal would delete the data during the installation.
+// runsAtOtherTimes reports whether an object is a hook only for deletion, rollback or tests. Applied with the rest, a cleanup Job would
+// delete the data during the installation.
 func runsAtOtherTimes(object *yaml.Node) bool {
 	annotations := child(child(object, "metadata"), "annotations")
 	var times []string
@@ -21,7 +20,7 @@ func runsAtOtherTimes(object *yaml.Node) bool {
 	return len(times) > 0 && !slices.ContainsFunc(times, func(when string) bool { return !slices.Contains(otherTimes(), when) })
 }
 
-// otherTimes returns the names of these times for Helm (https://helm.sh/docs/topics/charts_hooks/) and Argo CD
+// otherTimes lists those phases for Helm (https://helm.sh/docs/topics/charts_hooks/) and Argo CD
 // (https://argo-cd.readthedocs.io/en/stable/user-guide/sync-waves/).
 func otherTimes() []string {
 	return []string{

@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownOverlays is the profile whose overlays are put over a base of the user's own.
+// ownOverlays is the profile whose overlay templates are used with a user base.
 const ownOverlays = "generic"
 
-// overBase returns the profile without its manifests if the topology names a base. What it knows about the database (hooks,
-// ports, how it survives failures) stays.
+// overBase replaces the profile's manifests with the generic overlays if the topology sets spec.base. Hooks, ports and the quorum model
+// are kept.
 func (p Profile) overBase(t *regions.Topology) (Profile, error) {
 	if t.Spec.Base == "" || !p.BringsManifests() {
 		return p, nil
@@ -23,7 +23,7 @@ func (p Profile) overBase(t *regions.Topology) (Profile, error) {
 	return p, err
 }
 
-// byOwnKeys has the gate know members by what does not depend on whose manifests they have.
+// byOwnKeys switches to the health table keys and the quota advice that apply to a user base.
 func (p *Profile) byOwnKeys() {
 	if p.plain != nil {
 		p.plain.byOwnKeys()
@@ -42,7 +42,7 @@ func (p *Profile) byOwnKeys() {
 	}
 }
 
-// renderSpread writes the patch with which the replicas of the user's own manifests get their names and their place.
+// renderSpread writes the patch that gives the replicas of a user base their DNS names and locality.
 func renderSpread(files map[string][]byte, dir string, p Profile, v values) error {
 	if !v.Spread {
 		return nil
@@ -50,12 +50,11 @@ func renderSpread(files map[string][]byte, dir string, p Profile, v values) erro
 	return expandTemplates(files, p.own, "own", dir, v)
 }
 
-// clustersDir contains the parts of a user's base for single clusters: clusters/<cluster>, each a kustomize component. The
-// overlay of that cluster adds it to the base before it sets replicas and image.
+// clustersDir holds a user base's per-cluster components, clusters/<cluster>. The cluster's overlay applies its component before it sets
+// the replica count and image.
 const clustersDir = "clusters"
 
-// readClusterDirs reads the component of each cluster that has one, which changes the StatefulSets only for that cluster. It
-// records their DNS settings by the name of the cluster.
+// readClusterDirs reads each cluster's component and stores the resulting DNS settings in dns, by cluster name.
 func (r *baseReader) readClusterDirs(dns map[string]map[string]dnsSettings) {
 	common := slices.Clone(r.sets)
 	for _, file := range slices.Sorted(maps.Keys(r.tree.files)) {
@@ -69,7 +68,7 @@ func (r *baseReader) readClusterDirs(dns map[string]map[string]dnsSettings) {
 	}
 }
 
-// component returns the path from the overlay to the cluster's own part of the base. It is empty if there is none.
+// component returns the path from the overlay to the cluster's component, or "" if there is none.
 func (b userBase) component(c regions.Cluster) string {
 	dir := path.Join(b.dir, clustersDir, c.Name)
 	if strings.Contains(c.Name, "/") || kustomizationIn(b.files, dir) == "" {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownEtcd is a topology with that content of spec.tls, and a base whose pods have a volume of that name.
+// ownEtcd returns a topology with the given spec.tls, and a base whose pods have the named volume.
 func ownEtcd(t *testing.T, tls, volume string) (*regions.Topology, fstest.MapFS) {
 	t.Helper()
 	top, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
@@ -32,7 +32,7 @@ spec:
 `, volume))}
 }
 
-// The overlay adds certificates beside the volumes of the base, where its variables and the profile's commands look for them.
+// The base's volumes are kept, and the environment variables and profile commands point to the new mount.
 func TestCertificatesOverABase(t *testing.T) {
 	for tls, c := range map[string]struct {
 		peers, clients string

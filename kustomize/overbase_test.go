@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A base may contain parts for single clusters, and a profile with manifests of its own can be combined with a base.
+// This also covers a user base with a profile that has built-in manifests.
 func TestEachClusterGetsItsOwnPartOfTheBase(t *testing.T) {
 	base := fstest.MapFS{
 		"kustomization.yaml": plain("resources: [db.yaml, service.yaml]\n"),

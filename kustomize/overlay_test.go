@@ -37,7 +37,7 @@ func TestNameServersAreGivenOnlyWhereListed(t *testing.T) {
 	want(t, "dnsConfig", at(pod, "dnsConfig"), nil)
 }
 
-// Pods that ask the name server directly still find the names of their own cluster, whatever its DNS domain is.
+// Pods that query the topology's DNS server directly must still resolve cluster-local names.
 func TestSearchesFollowTheClustersDomain(t *testing.T) {
 	for _, name := range []string{"three", "streams", "members"} {
 		top := topology(t, name)
@@ -74,7 +74,6 @@ func TestNamespacesAreThoseOfTheClusters(t *testing.T) {
 	}
 }
 
-// Scaling a cluster or adding a region must not change any pod template, since that would restart replicas without need.
 func TestScalingAndAddingARegionRestartNobody(t *testing.T) {
 	before := built(t, topology(t, "three"), "use1")
 	grown := topology(t, "three")
@@ -91,7 +90,7 @@ func TestScalingAndAddingARegionRestartNobody(t *testing.T) {
 	}
 }
 
-// topologyNamed returns a topology in which the given names are used wherever possible.
+// topologyNamed uses the given names wherever possible.
 func topologyNamed(name, label, quantity string) *regions.Topology {
 	return &regions.Topology{Metadata: regions.Metadata{Name: name}, Spec: regions.Spec{
 		Profile: "cockroachdb", Image: "cockroach:1.0", TLS: regions.TLS{Mode: "disabled"}, Locality: regions.Locality{Zone: "podLabel"},
@@ -101,7 +100,7 @@ func topologyNamed(name, label, quantity string) *regions.Topology {
 	}}
 }
 
-// namesAreText checks the objects of a topology from topologyNamed.
+// namesAreText checks the objects of a topology from topologyWithNames.
 func namesAreText(t rapid.TB, objects []map[string]any, name, label, quantity string) {
 	t.Helper()
 	for _, o := range objects {
@@ -132,7 +131,6 @@ func namesAreText(t rapid.TB, objects []map[string]any, name, label, quantity st
 	}
 }
 
-// Valid names that YAML would read as something else must stay text, through the templates and through kustomize.
 func TestNamesStayText(t *testing.T) {
 	p := profile(t, topology(t, "three"))
 	for i, label := range []string{
@@ -150,8 +148,7 @@ func TestNamesStayText(t *testing.T) {
 	}
 }
 
-// The same for any valid name. The test reads the rendered files one by one, and combines the overlay's part of the StatefulSet
-// with the base's itself: building each with kustomize would be slow.
+// The test merges the StatefulSet patch itself, because running kustomize for every case would be slow.
 func TestAnyNameStaysText(t *testing.T) {
 	p := profile(t, topology(t, "three"))
 	rapid.Check(t, func(t *rapid.T) {

@@ -11,18 +11,17 @@ import (
 //go:embed perzone
 var perZoneTemplates embed.FS
 
-// zoneDir returns the kustomize directory of a zone's StatefulSet in an overlay.
 func zoneDir(zone string) string { return "zone-" + zone }
 
-// moveStatefulSet moves the base's StatefulSet into a directory of its own, which the directory of each zone includes:
-// kustomize can include a directory twice, but no file from outside of its own directory.
+// moveStatefulSet moves the base's StatefulSet to a directory that each zone includes. kustomize can include a directory twice, but
+// cannot load a file outside its root.
 func moveStatefulSet(files map[string][]byte, v values) error {
 	files["base/statefulset/statefulset.yaml"] = files["base/statefulset.yaml"]
 	delete(files, "base/statefulset.yaml")
 	return expandTemplate(files, perZoneTemplates, "perzone/base.yaml", "base/statefulset/kustomization.yaml", v)
 }
 
-// renderZones writes the StatefulSet of each zone of a cluster, which replace the overlay's patch.
+// renderZones replaces the overlay's StatefulSet patch with one StatefulSet per availability zone.
 func renderZones(files map[string][]byte, p Profile, dir string, v values) error {
 	delete(files, path.Join(dir, "statefulset.yaml"))
 	for _, pool := range v.Pools {
@@ -40,8 +39,8 @@ func renderZones(files map[string][]byte, p Profile, dir string, v values) error
 	return nil
 }
 
-// zonesProblem returns what prevents StatefulSets for each zone from being rendered, or nil. Parse reports the same with its
-// place in the file.
+// zonesProblem requires every cluster to list its zones if each zone has a StatefulSet. regions.Parse reports the same with a line
+// number.
 func zonesProblem(t *regions.Topology) []error {
 	if !t.SetPerZone() {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Every zone has a StatefulSet that selects its own pods, is pinned to the zone's nodes, and tells the database the zone.
-// Services and the PodDisruptionBudget cover all of them.
+// Each zone's StatefulSet selects its own pods, is pinned to the zone's nodes and passes the zone to the database. The Services and the
+// PodDisruptionBudget cover all zones.
 func TestSetPerZone(t *testing.T) {
 	for name, pools := range map[string][]string{
 		"perzone":         {"usw1", "bank-us-west1-a*2", "bank-us-west1-b*1", "bank-us-west1-c*1"},
@@ -80,7 +80,6 @@ func checkZoneSet(t *testing.T, top *regions.Topology, cluster regions.Cluster, 
 	}
 }
 
-// Members are listed under the names that they use themselves.
 func TestMembersPerZone(t *testing.T) {
 	top := topology(t, "perzone-members")
 	objects := built(t, top, "ea1")
@@ -90,7 +89,6 @@ func TestMembersPerZone(t *testing.T) {
 	}
 }
 
-// One more replica changes the number of replicas of one StatefulSet, and nothing else anywhere.
 func TestScalingPerZoneTouchesOneSet(t *testing.T) {
 	before := built(t, topology(t, "perzone"), "use1")
 	grown := topology(t, "perzone")
@@ -104,7 +102,6 @@ func TestScalingPerZoneTouchesOneSet(t *testing.T) {
 	}
 }
 
-// The name server inside the clusters finds the Service of every zone's StatefulSet.
 func TestNameServerOfSetsPerZone(t *testing.T) {
 	top := topology(t, "inside")
 	top.Spec.Locality.Zone = "statefulSetPerZone"

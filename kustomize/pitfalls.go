@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CheckPitfalls returns warnings about StatefulSets in manifests of people's own that API servers take, and that lose data or a quorum
-// all the same. Each is told once, with the first cluster that has it. built has the objects of each cluster.
+// CheckPitfalls warns about StatefulSets in a user base that are valid but risk data or quorum loss. Each warning is reported once, for
+// the first affected cluster. built has the objects of each cluster.
 func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
 	if t.Spec.Base == "" {
 		return nil

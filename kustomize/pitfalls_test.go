@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// at returns the value at a path of nested objects, nil where there is none.
+// at returns the value at a path, or nil.
 func at(v any, keys ...string) any {
 	for _, key := range keys {
 		m, ok := v.(map[string]any)
@@ -19,7 +19,7 @@ func at(v any, keys ...string) any {
 	return v
 }
 
-// first returns the value at a path within the first element of a list.
+// first returns the value at a path in the first element of a list.
 func first(v any, keys ...string) any {
 	list, ok := v.([]any)
 	if !ok || len(list) == 0 {
@@ -56,14 +56,13 @@ func want(t *testing.T, what string, got, want any) {
 	}
 }
 
-// installed is what is built for one cluster, with the parts that the rules check.
+// installed holds one cluster's built objects and the parts that the assertions inspect.
 type installed struct {
 	objects                    []map[string]any
 	set, pod, container, claim any
 }
 
-// The pitfalls of "The Highs and Lows of Stateful Containers" (Alex Robinson, QCon 2018) by their number there, as far as
-// manifests can avoid them, and some of our own.
+// The numbered pitfalls are from "The Highs and Lows of Stateful Containers" (Alex Robinson, QCon 2018).
 func TestPitfalls(t *testing.T) {
 	pitfalls := []struct {
 		name  string

@@ -6,8 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestPodSecurity: the pods of each profile run as the right user, and a topology without the setting keeps its pods unchanged.
-// Whether that is enough for the level is decided by the API server (TestRestrictedNamespaceTakesThePods).
+// Without spec.podSecurity the pods must be unchanged. TestRestrictedNamespaceTakesThePods checks the level against an API server.
 func TestPodSecurity(t *testing.T) {
 	for _, name := range []string{"three", "members"} {
 		for _, test := range []struct {
@@ -32,7 +31,7 @@ func TestPodSecurity(t *testing.T) {
 	}
 }
 
-// On OpenShift the namespace determines the user of its pods, including those of the name server: a user outside of its range is refused.
+// OpenShift rejects a UID outside the namespace's range.
 func TestNameServerOnOpenShift(t *testing.T) {
 	top := topology(t, "inside")
 	top.Spec.PodSecurity = regions.PodSecurityOpenShift

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// traffic is one flow to or from the pods that a policy protects.
+// traffic is one connection to or from the pods that a policy selects.
 type traffic struct {
 	egress   bool
 	peer     party
@@ -17,11 +17,10 @@ type traffic struct {
 	port     int64
 }
 
-// party is who is at the other end.
 type party struct {
 	address   string
-	namespace string            // of a pod of the same cluster; empty: it is none
-	labels    map[string]string // of that pod
+	namespace string // empty unless the peer is a pod in the same cluster
+	labels    map[string]string
 }
 
 func podAt(address, namespace string, labels map[string]string) party {
@@ -30,11 +29,10 @@ func podAt(address, namespace string, labels map[string]string) party {
 
 func elsewhere(address string) party { return party{address: address} }
 
-// network says how a cluster enforces policies. Some apply address ranges only to addresses outside of the cluster's own pods
-// (docs.cilium.io, "Known missing features for Kubernetes Network Policy").
+// network describes how a CNI enforces policies. Some never match the cluster's own pods with an ipBlock (docs.cilium.io, "Known missing
+// features for Kubernetes Network Policy").
 type network struct{ rangesMissPods bool }
 
-// passesEverywhere checks one flow in every kind of network.
 func passesEverywhere(t *testing.T, policy map[string]any, flow traffic, want bool) {
 	t.Helper()
 	for _, n := range []network{{false}, {true}} {
@@ -44,9 +42,8 @@ func passesEverywhere(t *testing.T, policy map[string]any, flow traffic, want bo
 	}
 }
 
-// passes evaluates a NetworkPolicy as the API defines it (networking.k8s.io/v1 NetworkPolicySpec). A direction in its
-// policyTypes is closed except for its rules. A rule allows a flow if one of its peers and one of its ports match; a missing or
-// empty list matches everything.
+// passes evaluates a NetworkPolicy as networking.k8s.io/v1 defines it. A direction in policyTypes is denied unless a rule matches both a
+// peer and a port. An empty list matches everything.
 func (n network) passes(t *testing.T, policy map[string]any, flow traffic) bool {
 	t.Helper()
 	direction, peers, rules := "Ingress", "from", "ingress"
@@ -92,7 +89,7 @@ func (n network) isPeer(t *testing.T, peer any, home string, who party) bool {
 	return selects(namespaces, map[string]string{"kubernetes.io/metadata.name": who.namespace}) && selects(pods, who.labels)
 }
 
-// selects reports whether a selector with only labels matches. A missing selector matches everything.
+// selects supports only matchLabels. A missing selector matches everything.
 func selects(selector any, labels map[string]string) bool {
 	wanted, _ := at(selector, "matchLabels").(map[string]any)
 	for _, key := range slices.Collect(maps.Keys(wanted)) {
@@ -111,7 +108,7 @@ func isPort(port any, flow traffic) bool {
 	return protocol == flow.protocol && (number == nil || number == flow.port)
 }
 
-// TestDatabasePolicy: the policy lets in the replicas of all clusters and the peers that the topology names, and nobody else.
+// The policy admits only the replicas of all clusters and the peers in the topology.
 func TestDatabasePolicy(t *testing.T) {
 	for _, profile := range []struct {
 		topology                 string

@@ -13,36 +13,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Profile has what quorate needs to know about one database, as data.
+// Profile describes one database to quorate, as data.
 type Profile struct {
 	Name string `yaml:"name"`
-	// Formerly has the digests of earlier definitions that may be in saved plans. These plans can still be run.
+	// Formerly lists the digests of earlier definitions whose saved plans can still be applied.
 	Formerly []string `yaml:"formerly"`
-	// Model says how the database survives failures; ModelNone: not known.
+	// Model is the database's quorum model, or ModelNone if unknown.
 	Model regions.Model `yaml:"model"`
-	// Container is the name of the database's container. It is empty if the user's base names it.
+	// Container is the name of the database container. It is empty if the user base defines it.
 	Container string `yaml:"container"`
-	// Ports has the ports of the Services by name.
+	// Ports are the Service ports by name.
 	Ports map[string]int `yaml:"ports"`
-	// SeedPort is the port in the seed list, and {port} in hooks; 0: there are no seeds.
+	// SeedPort is the port in the seed list and {port} in hooks. It is 0 if there are no seeds.
 	SeedPort int `yaml:"seedPort"`
-	// DefaultVoters has the number of voters in a group, by the failure that it should survive.
+	// DefaultVoters is the number of voters per group, by the failure to tolerate.
 	DefaultVoters map[regions.Failure]int `yaml:"defaultVoters"`
-	// Members says how the database knows its members. It is zero if the database finds them by itself.
+	// Members describes membership changes. It is zero if the database discovers its members.
 	Members Members `yaml:"members"`
-	// FixedFlags are the flags by which a replica is found, finds the others, and learns its place. Patches and components of a
-	// topology may add other flags, and change any others.
+	// FixedFlags are the identity, discovery and locality flags, which patches and components must not change.
 	FixedFlags []string `yaml:"fixedFlags"`
-	// FixedVariables are the variables of the environment that stand for such flags.
+	// FixedVariables are the environment variables that are equivalent to such flags.
 	FixedVariables []string `yaml:"fixedVariables"`
 	Upgrade        Upgrade  `yaml:"upgrade"`
 	Hooks          Hooks    `yaml:"hooks"`
-	// Settings are settings of the database that quorate changes if nobody has set them yet.
+	// Settings are the database settings that quorate sets if they are unset.
 	Settings []Setting `yaml:"settings"`
-	// Client is the program in the database's container with which people work by hand; nil: none is known. No plan depends on it,
-	// so it is not part of the definition that a saved plan was made with.
+	// Client is the database's command-line client, if known. It is not part of the profile's digest.
 	Client *Client `yaml:"client" json:"-"`
-	// Shadowing says how commands get by variables that others have set for the client; nil: its flags win. No plan depends on it either.
+	// Shadowing handles environment variables that conflict with the client's flags. It is nil if flags take precedence, and is not part
+	// of the digest.
 	Shadowing *Shadowing `yaml:"shadowing" json:"-"`
 	// Certificates, Topology and Running are read by other packages, as profiles.Facts.
 	Certificates profiles.Certificates `yaml:"certificates"`
@@ -50,14 +49,14 @@ type Profile struct {
 	Running      profiles.Running      `yaml:"running"`
 
 	manifests fs.FS    // base/ and overlay/ templates
-	own       fs.FS    // the profile's own/ templates, if the manifests are the user's
-	plain     *Profile // the same with commands without certificates; nil if the replicas require certificates
-	anywhere  string   // the address to listen on; empty: as the rendered topology says
-	// releasedDigest is the digest that commit 94c3d5b9 wrote into saved plans; empty for a newer profile.
+	own       fs.FS    // own/ templates, set only with a user base
+	plain     *Profile // set only if certificates are optional
+	anywhere  string   // if empty, derived from the rendered topology
+	// releasedDigest is the digest that commit 94c3d5b9 wrote into saved plans. It is empty for a newer profile.
 	releasedDigest string
 }
 
-// Plain returns the profile with commands that use no certificates, for replicas that have none yet.
+// Plain returns the profile with plaintext commands, for replicas that have no certificates yet.
 func (p Profile) Plain() Profile {
 	if p.plain == nil {
 		return p
@@ -65,7 +64,7 @@ func (p Profile) Plain() Profile {
 	return *p.plain
 }
 
-// BringsManifests reports whether the profile has manifests of its own. Otherwise the topology names the user's base.
+// BringsManifests reports whether the profile includes a base. Otherwise the topology must set spec.base.
 func (p Profile) BringsManifests() bool {
 	if p.manifests == nil {
 		return false
@@ -77,14 +76,13 @@ func (p Profile) BringsManifests() bool {
 // ProfileNames returns the built-in profiles, sorted.
 func ProfileNames() []string { return profiles.Names() }
 
-// LoadProfile reads a built-in profile. The error names the existing profiles.
+// LoadProfile reads a built-in profile. The error for an unknown name lists the available profiles.
 func LoadProfile(name string) (Profile, error) {
 	return loadProfile(name, hooks.ConnectionOptions{AdvertisedScheme: "http"})
 }
 
-// ProfileOf returns the profile of a topology, with commands that connect to the database as the topology requires: with
-// certificates or without. The address to listen on is fixed too, so that it stays the same when the topology is rendered
-// without its additions for a comparison.
+// ProfileOf returns a topology's profile, with commands that use TLS if the topology does. It also fixes the listen address, so that
+// rendering the topology without its additions, for comparison, uses the same address.
 func ProfileOf(t *regions.Topology) (Profile, error) {
 	p, err := connectedProfile(t)
 	p.anywhere = anywhere(t)
@@ -109,7 +107,6 @@ func connectedProfile(t *regions.Topology) (Profile, error) {
 	return p, err
 }
 
-// reachOf returns how commands reach replicas that have certificates.
 func reachOf(t *regions.Topology) hooks.ConnectionOptions {
 	how := hooks.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"), AdvertisedScheme: scheme(t)}
 	facts, _ := profiles.Of(t.Spec.Profile)
@@ -147,7 +144,7 @@ func loadProfile(name string, how hooks.ConnectionOptions) (Profile, error) {
 	return Profile{}, fmt.Errorf("unknown profile %q; built-in profiles: %s", name, strings.Join(ProfileNames(), ", "))
 }
 
-// readProfile decodes and checks dir/profile.yaml. place is the name of dir in errors.
+// readProfile decodes and validates dir/profile.yaml. location is the name of dir in errors.
 func readProfile(dir fs.FS, place string, how hooks.ConnectionOptions) (Profile, error) {
 	place = path.Join(place, "profile.yaml")
 	data, err := fs.ReadFile(dir, "profile.yaml")

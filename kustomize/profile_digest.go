@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Digest identifies the profile's behaviour in a saved plan. It hashes the values under their names in profile.yaml, so renaming or
-// reordering Go fields does not change it. Unset fields, text for users (isProse) and fields tagged json:"-" are left out.
+// Digest identifies the profile's behaviour in a saved plan. It hashes the values under their profile.yaml keys, so renaming or
+// reordering Go fields does not change it. Unset fields, message text and fields tagged json:"-" are omitted.
 func (p Profile) Digest() string {
 	p.Formerly = nil
 	text, _ := json.Marshal(digestValue(reflect.ValueOf(p), "")) // maps, slices and scalars always encode
@@ -28,7 +28,7 @@ func hashText(text string) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// isProse reports whether the field at this path of profile.yaml only appears in messages.
+// isProse reports whether the field at this path of profile.yaml is only used in messages.
 func isProse(path string) bool {
 	return slices.Contains([]string{
 		"hooks.gate.tables.name", "hooks.gate.tables.words", "hooks.voters.of", "running.title", "topology.image", "upgrade.minor",

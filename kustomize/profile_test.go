@@ -75,7 +75,7 @@ func TestCockroachHooks(t *testing.T) {
 	if got := gate.Tables[0].Expected(host, p.SeedPort); got != "bank-0.use1.bank.db.example.com:26257" {
 		t.Errorf("the gate looks for %s", got)
 	}
-	// The metrics are updated every 10 s, so there must be a whole round between two checks.
+	// The metrics refresh every 10 s, so a full refresh must fit between two checks.
 	if d := gate.IntervalDuration(); d <= 20*time.Second {
 		t.Errorf("the gate's interval is %s", d)
 	}

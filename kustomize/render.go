@@ -12,15 +12,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SeedSlots is the number of fixed seed names, join-0 … join-4, that the database gets. They are pointed at other replicas when
-// regions come and go.
+// SeedSlots is the number of seed DNS names, join-0 … join-4. They are reassigned when regions are added or removed.
 const SeedSlots = 5
 
-// Rendering is a topology in the form of kustomize directories.
+// Rendering is a topology rendered as kustomize directories.
 type Rendering struct {
-	// Files has all files by their slash-separated path, such as base/kustomization.yaml.
+	// Files are keyed by slash-separated path, such as base/kustomization.yaml.
 	Files map[string][]byte
-	// Overlays are the directories of the clusters, in the order of the topology.
+	// Overlays are in topology order.
 	Overlays []Overlay
 }
 
@@ -30,18 +29,16 @@ type Overlay struct {
 	Dir     string // such as overlays/use1
 }
 
-// Render returns the kustomize directories of a topology, which must have come from regions.Parse without errors. base is the
-// user's own kustomize directory, or nil unless spec.base names one. The same input gives the same bytes.
+// Render returns the kustomize directories of a topology that regions.Parse accepted. base is the directory of spec.base, or nil if that
+// is unset. The output is deterministic.
 //
-// The error lists everything that this renderer cannot write, or would otherwise have to ignore, each with the path of the
-// field or the file and line.
+// The error lists every unsupported or ineffective setting, with its field path or its file and line.
 func Render(t *regions.Topology, p Profile, base fs.FS) (Rendering, error) {
 	return RenderWithin(t, p, base, ".")
 }
 
-// RenderWithin is Render for a user's own kustomize directory that is the directory dir of root. It may build on other
-// directories of root, for example ../../base. Each of them is read through fs.Sub, so that root can keep links from leading
-// out of it; links are only followed within it.
+// RenderWithin is Render for a user base at dir in root. The base may include other directories of root, such as ../../base. Each is read
+// through fs.Sub, and symlinks are only followed within it.
 func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rendering, error) {
 	p, err := p.overBase(t)
 	if err != nil {
@@ -70,7 +67,7 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 	return r, nil
 }
 
-// renderBase writes what all clusters share, from the profile.
+// renderBase writes the profile's shared base.
 func renderBase(files map[string][]byte, t *regions.Topology, p Profile) error {
 	v := baseValues(t, p)
 	if err := expandTemplates(files, p.manifests, "base", "base", v); err != nil || !v.PerZone {
@@ -114,13 +111,12 @@ func renderOverlays(r *Rendering, t *regions.Topology, p Profile, own userBase) 
 	return asError(all)
 }
 
-// policyFile is the template of the database's NetworkPolicy. An overlay only has it if the topology asks for one.
+// policyFile is only included in an overlay if the topology sets spec.networkPolicy.
 const policyFile = "networkpolicy.yaml"
 
-// issuedFile is the template of cert-manager's Certificates. An overlay only has it if cert-manager issues them.
+// issuedFile is only included in an overlay if cert-manager issues the certificates.
 const issuedFile = "certificates.yaml"
 
-// renderOverlay writes one cluster's overlay.
 func renderOverlay(
 	files map[string][]byte, dir string, templates templates, t *regions.Topology, p Profile, c regions.Cluster, v values,
 ) error {
@@ -147,7 +143,6 @@ func renderOverlay(
 	return renderNameServer(files, dir, t, c, v.services)
 }
 
-// renderable reports the fields that cannot be rendered as they are.
 func renderable(t *regions.Topology, p Profile, base fs.FS) error {
 	problems := userBaseProblems
 	if p.BringsManifests() {
@@ -161,7 +156,6 @@ func renderable(t *regions.Topology, p Profile, base fs.FS) error {
 	return asError(all)
 }
 
-// ownManifestProblems returns the problems with a profile that has its own manifests.
 func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
@@ -169,7 +163,7 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 		errs = append(errs, fmt.Errorf("spec.base: profile \"%s\" only supports its built-in manifests. To use your own manifests, set "+
 			"`spec.profile: generic`", s.Profile))
 	}
-	// Without certificates, a topology that asks for TLS would be rendered to run unencrypted.
+	// An unsupported TLS mode would otherwise be rendered as plaintext.
 	if s.TLS.Mode != "disabled" && !t.Secure() {
 		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet. Use \"%s\" for TLS, or \"disabled\" to run without TLS",
 			s.TLS.Mode, regions.TLSBuiltin))
@@ -192,15 +186,14 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 			errs = append(errs, fmt.Errorf("spec.storage.className is missing, and cluster %s does not set its own StorageClass", c.Name))
 		}
 	}
-	// The name is also that of a Service, which has to start with a letter (RFC 1035), unlike that of a StatefulSet.
+	// The name is also used for a Service, which must start with a letter (RFC 1035).
 	if n := t.Metadata.Name; n == "" || n[0] < 'a' || n[0] > 'z' {
 		errs = append(errs, fmt.Errorf("metadata.name: %q must start with a letter, because it is also used as a Service name", n))
 	}
 	return errs
 }
 
-// userBaseProblems returns the problems with a profile that leaves the manifests to the user. The topology must not seem to
-// decide what the base decides.
+// userBaseProblems requires a base, and rejects topology fields that a user base would make ineffective.
 func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
@@ -222,7 +215,7 @@ func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 	return errs
 }
 
-// zoneName returns the DNS zone as it is appended to names: in lower case, without a final dot.
+// zoneName returns the DNS zone in lower case, without the trailing dot.
 func zoneName(t *regions.Topology) string {
 	return strings.ToLower(strings.TrimSuffix(t.Spec.DNS.Zone, "."))
 }

@@ -59,7 +59,7 @@ func render(t testing.TB, top *regions.Topology) kustomize.Rendering {
 	return r
 }
 
-// built renders a topology and builds the overlay of one cluster.
+// built returns the objects of one cluster's overlay.
 func built(t testing.TB, top *regions.Topology, cluster string) []map[string]any {
 	t.Helper()
 	stream, err := build.Build(render(t, top).Files, "overlays/"+cluster)

@@ -11,14 +11,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CheckTargets finds patches whose target matches no object in any cluster: kustomize silently ignores them. built has the
-// objects of each cluster, with all additions.
+// CheckTargets reports patches whose target matches no object in any cluster, which kustomize silently ignores. built has each cluster's
+// objects, with all additions applied.
 func CheckTargets(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
 	found, order := map[string]bool{}, []regions.Addition(nil)
 	for _, c := range t.OrderedClusters() {
 		for _, a := range t.AdditionsOf(c.Name) {
 			if _, known := found[a.Path]; !known && a.Patch.Target != nil {
-				found[a.Path] = strings.Contains(a.Patch.Patch, "$patch: delete") // what it matched is gone
+				found[a.Path] = strings.Contains(a.Patch.Patch, "$patch: delete") // the matched object was deleted
 				order = append(order, a)
 			}
 			for _, o := range built[c.Name] {
@@ -41,7 +41,7 @@ func CheckTargets(t *regions.Topology, built map[string][]map[string]any) region
 	return problems
 }
 
-// objectNames lists the kinds and names of the objects in all clusters, each once.
+// objectNames lists the distinct kinds and names in all clusters.
 func objectNames(built map[string][]map[string]any) string {
 	var names []string
 	for _, objects := range built {
@@ -53,8 +53,8 @@ func objectNames(built map[string][]map[string]any) string {
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-// chooses reports whether kustomize would apply a patch to an object (sigs.k8s.io/kustomize/api/types, SelectorRegex). It
-// ignores the namespace, which is set after the patches.
+// chooses mirrors kustomize's matching (sigs.k8s.io/kustomize/api/types, SelectorRegex). It ignores the namespace, which is set after
+// patching.
 func chooses(target regions.PatchTarget, o map[string]any) bool {
 	apiVersion, _ := o["apiVersion"].(string)
 	group, version, grouped := strings.Cut(apiVersion, "/")

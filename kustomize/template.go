@@ -11,35 +11,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// values are the values for the templates of a profile.
+// values are the values of a profile's templates, which access the fields by name.
 type values struct {
-	Header       string // the comment with which every rendered file begins
+	Header       string // the header comment of every rendered file
 	OverlayNote  string // the comment of an overlay's kustomization
-	Name         string // of the deployment
+	Name         string // the deployment's name
 	Image        string
 	Container    string
 	Ports        map[string]int
-	Anywhere     string   // the address to listen on for all addresses of the pod, as in a URL
-	Join         string   // the seed list, name:port joined by commas
-	Replicas     []string // the names of all replicas in all clusters, sorted, without a final dot
-	MemberList   string   // the ConfigMap from which the replicas get the list of members; empty: their arguments have it
+	Anywhere     string   // the wildcard listen address, in URL form
+	Join         string   // comma-separated seed addresses
+	Replicas     []string // sorted DNS names of all replicas, without the trailing dot
+	MemberList   string   // the member list ConfigMap; empty if the list is an argument
 	ZoneSource   string   // spec.locality.zone
-	PerZone      bool     // every zone has a StatefulSet of its own
-	DataChecks   bool     // the replicas compare their data
-	DataQuota    string   // spec.dataQuota in bytes; empty: it is not written
-	Spread       bool     // the user's own manifests get names and place by a patch
-	Secure       bool     // the replicas and their clients recognise one another by certificates
-	Optional     bool     // they have certificates, but also talk to others without any
-	Scheme       string   // of the URLs by which the replicas are known
+	PerZone      bool     // one StatefulSet per availability zone
+	DataChecks   bool     // spec.dataChecks is enabled
+	DataQuota    string   // spec.dataQuota in bytes; empty if unset
+	Spread       bool     // spec.spread is enabled
+	Secure       bool     // replicas and clients use TLS certificates
+	Optional     bool     // plaintext connections are also accepted
+	Scheme       string   // the scheme of advertised URLs
 	Certificates string   // the Secret with the certificates
-	Volume       string   // the pod's volume with them
-	MountedAt    string   // where the overlay mounts it in manifests of the user's own; empty: it does not
-	// Issuer is the cert-manager issuer for the certificates. It has no name if cert-manager does not issue them.
+	Volume       string   // the volume with the certificates
+	MountedAt    string   // its mount path in a user base; empty if not mounted
+	// Issuer is the cert-manager issuer. Its name is empty if cert-manager is not used.
 	Issuer regions.Issuer
-	// Issued are the certificates of a cluster. The names of their Secrets are from IssuedName.
+	// Issued are the certificates that cert-manager issues for a cluster.
 	Issued  []issuedCertificate
-	DNSZone string // without a final dot
-	// Restricted: the pods meet the Pod Security level of that name. OpenShift: its namespaces determine the user of the pods.
+	DNSZone string // without the trailing dot
+	// Restricted selects that Pod Security level. With OpenShift, the namespace assigns the pods' UID.
 	Restricted, OpenShift bool
 
 	StorageClass, StorageSize string
@@ -47,43 +47,42 @@ type values struct {
 
 	// Only in overlays:
 	Set              string // the name of the StatefulSet
-	Zone             string // the zone to which the StatefulSet is pinned; empty if it is spread over the cluster's zones
+	Zone             string // its availability zone; empty if it spans all zones
 	Cluster, Region  string
 	Namespace        string
-	KubeDomain       string // the cluster's own DNS domain, such as cluster.local
-	ClusterDomain    string // <cluster>.<zone>, without a final dot
+	KubeDomain       string // the cluster domain, such as cluster.local
+	ClusterDomain    string // <cluster>.<zone>, without the trailing dot
 	DNSServers       []string
 	Pools            []poolValues
 	BaseHasNamespace bool
 	Base             string // the base, relative to the overlay
-	// Component is the part of the user's base that is only for this cluster, relative to the overlay; empty: none.
+	// Component is the user base's component for this cluster, if any, relative to the overlay.
 	Component string
 	layers
-	// OwnCPULimit: the database's CPUs are limited in this cluster, but not in the base.
+	// OwnCPULimit is true if this cluster has a CPU limit and the base has none.
 	OwnCPULimit bool
-	// Authority: the overlay has a directory of that name, for the name server in the cluster.
+	// Authority is true if the overlay includes the in-cluster DNS server.
 	Authority bool
-	// Policy: a NetworkPolicy only lets in the pods of the other clusters, clients and monitoring.
+	// Policy enables a NetworkPolicy that admits only other clusters' pods, clients and monitoring.
 	Policy              bool
-	OtherPods           []string // the address ranges of the other clusters' pods
+	OtherPods           []string // the pod CIDRs of the other clusters
 	Clients, Monitoring []regions.Peer
-	// services has the governing Services of the base, by StatefulSet.
+	// services is keyed by StatefulSet.
 	services map[string]string
 }
 
 // poolValues is one StatefulSet of a cluster.
 type poolValues struct {
 	Name        string
-	Zone, Dir   string // the only zone that it is for and its directory; empty if it is for all zones
+	Zone, Dir   string // empty unless the StatefulSet is pinned to one zone
 	NamePattern string // a regular expression that matches only the name
 	Replicas    int
-	Container   string // the container whose image is replaced; empty: none
-	// How the pods look up names if they ask the name server of the zone, with a base of the user's own.
+	Container   string // the container whose image is replaced, if any
+	// Searches and Options are the dnsConfig of pods from a user base that query the topology's DNS server.
 	Searches []string
 	Options  []dnsOption
 }
 
-// renderedBase is the path from an overlay to the base.
 const renderedBase = "../../base"
 
 func baseValues(t *regions.Topology, p Profile) values {
@@ -136,12 +135,11 @@ func dataQuota(t *regions.Topology) string {
 	return fmt.Sprint(regions.Bytes(t.Spec.DataQuota))
 }
 
-// baseHeader returns the comment with which every rendered file begins.
 func baseHeader(t *regions.Topology) string {
 	return "# Generated by quorate from deployment " + t.Metadata.Name + ".\n# Edit the topology and render again, not this file."
 }
 
-// overlayValues returns the values of the base together with those of the cluster.
+// overlayValues extends the base values with those of a cluster.
 func overlayValues(base values, t *regions.Topology, p Profile, region regions.Region, c regions.Cluster) values {
 	v := base
 	v.OverlayNote, v.Set = overlayNote(c), t.Metadata.Name
@@ -163,7 +161,6 @@ func overlayValues(base values, t *regions.Topology, p Profile, region regions.R
 	return v
 }
 
-// lets adds the peers that the NetworkPolicy of the cluster's replicas lets in, if the topology asks for a policy.
 func (v *values) lets(t *regions.Topology, c regions.Cluster) {
 	policy := t.Spec.NetworkPolicy
 	if policy == nil {
@@ -177,7 +174,7 @@ func (v *values) lets(t *regions.Topology, c regions.Cluster) {
 	}
 }
 
-// overlayNote tells people who apply an overlay by hand what quorate does beside it.
+// overlayNote explains quorate's field ownership to users who apply an overlay manually.
 func overlayNote(c regions.Cluster) string {
 	return `#
 # Overlay for cluster ` + c.Name + `. It can be applied without quorate, using
@@ -194,7 +191,7 @@ func overlayNote(c regions.Cluster) string {
 # the field.`
 }
 
-// seedList returns join-0.<zone>:<port>,… for all slots.
+// seedList returns join-0.<zone>:<port>,… for all seeds.
 func seedList(zone string, port int) string {
 	seeds := make([]string, SeedSlots)
 	for i := range seeds {
@@ -203,8 +200,7 @@ func seedList(zone string, port int) string {
 	return strings.Join(seeds, ",")
 }
 
-// replicaNames returns the stable names of all replicas. Their order does not depend on that of the file, so that moving a
-// region in it changes no argument.
+// replicaNames returns the stable names of all replicas. They are sorted, so that reordering regions changes no argument.
 func replicaNames(t *regions.Topology) []string {
 	var out []string
 	for _, r := range t.Replicas() {
@@ -214,7 +210,7 @@ func replicaNames(t *regions.Topology) []string {
 	return out
 }
 
-// joinReplicas writes every replica in the given form, with the placeholders of Hook, and joins them with commas.
+// joinReplicas expands format, which has the placeholders of Hook, for every replica, and joins the results with commas.
 func joinReplicas(names []string, form string, port int) string {
 	out := make([]string, len(names))
 	for i, name := range names {
@@ -223,8 +219,7 @@ func joinReplicas(names []string, form string, port int) string {
 	return strings.Join(out, ",")
 }
 
-// requestsAndLimits returns requests and limits. If one of them is missing altogether, it gets the values of the other, since
-// requests = limits is a sensible default. If only a single resource is missing, that is the user's choice and stays so.
+// requestsAndLimits defaults requests and limits to each other if one is entirely unset. Individual resources are not defaulted.
 func requestsAndLimits(r regions.Resources) (requests, limits map[string]string) {
 	requests, limits = r.Requests, r.Limits
 	if len(requests) == 0 {

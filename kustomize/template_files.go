@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// expandTemplates expands every template in directory from of a profile into files under to.
+// expandTemplates executes every template in the directory from, and stores the results under to.
 func expandTemplates(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
 	templates, err := readTemplates(manifests, from)
 	if err != nil {
@@ -18,7 +18,7 @@ func expandTemplates(files map[string][]byte, manifests fs.FS, from, to string, 
 	return templates.expand(files, to, v)
 }
 
-// templates are the templates of one directory, in the order of their names.
+// templates holds the templates of one directory, sorted by name.
 type templates []fileTemplate
 
 func readTemplates(manifests fs.FS, from string) (templates, error) {
@@ -49,7 +49,6 @@ func readTemplate(manifests fs.FS, from string) (fileTemplate, error) {
 	return tmpl, nil
 }
 
-// expand writes the file of each template under to.
 func (ts templates) expand(files map[string][]byte, to string, v any) error {
 	for _, tmpl := range ts {
 		out, err := tmpl.expand(v)
@@ -61,7 +60,6 @@ func (ts templates) expand(files map[string][]byte, to string, v any) error {
 	return nil
 }
 
-// expandTemplate expands one template into a file.
 func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
 	tmpl, err := readTemplate(manifests, from)
 	if err != nil {
@@ -75,7 +73,7 @@ func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v
 	return nil
 }
 
-// scalar writes a string as a YAML scalar. It is quoted if YAML 1.1 or 1.2 would read it as a number, a boolean or null.
+// scalar quotes a string if YAML 1.1 or 1.2 would parse it as a number, a boolean or null.
 func scalar(s string) (string, error) {
 	if strings.ContainsAny(s, "\r\n") {
 		return "", fmt.Errorf("%q contains a line break and cannot be rendered", s)

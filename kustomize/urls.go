@@ -7,10 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// anywhere returns the address with which a process listens on all addresses: the IPv6 one, which includes IPv4, if names may
-// have IPv6 addresses, or else the IPv4 one. It must not change without need, since a changed flag restarts every replica. By
-// default a Service publishes only the cluster's first family, so a second range in podCIDRs only matters if an addition may
-// ask for both families.
+// anywhere returns [::], which includes IPv4, if DNS records may have IPv6 addresses, and otherwise 0.0.0.0. Changing it restarts every
+// replica. By default a Service publishes only the cluster's primary family, so a secondary range in podCIDRs only matters if an addition
+// may enable dual-stack.
 func anywhere(t *regions.Topology) string {
 	clusters := t.OrderedClusters()
 	asked := slices.ContainsFunc(clusters, func(c regions.Cluster) bool {
@@ -25,13 +24,12 @@ func anywhere(t *regions.Topology) string {
 	return "0.0.0.0"
 }
 
-// asksForFamilies reports whether an addition may set ipFamilyPolicy or ipFamilies of a Service. Files that it names are not
-// read here, so they may.
+// asksForFamilies reports whether an addition may set a Service's ipFamilyPolicy or ipFamilies. Referenced files are not read, so they
+// are assumed to.
 func asksForFamilies(a regions.Addition) bool {
 	return a.Component != "" || a.Patch.Path != "" || strings.Contains(a.Patch.Patch, "ipFamil")
 }
 
-// scheme returns the scheme of the URLs by which replicas are known.
 func scheme(t *regions.Topology) string {
 	if regions.RequiresCertificates(t) {
 		return "https"

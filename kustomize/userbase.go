@@ -12,21 +12,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// userBase is the kustomize directory of the user, together with the directories on which it builds.
+// userBase is the kustomize directory of spec.base and the directories that it includes.
 type userBase struct {
-	files map[string][]byte // by their path below base/ in the rendering
-	dir   string            // spec.base among them
-	// statefulSets has the names of the containers by the name of their StatefulSet, and services has its governing Service.
+	files map[string][]byte // by path below base/ in the rendering
+	dir   string            // the path of spec.base in files
+	// statefulSets and services map each StatefulSet to its container names and its governing Service.
 	statefulSets map[string][]string
 	services     map[string]string
 	volumes      map[string][]string // by StatefulSet
-	hasNamespace bool                // a Namespace is among the manifests
-	// dns has the DNS settings of the pods by cluster and StatefulSet.
+	hasNamespace bool                // the manifests include a Namespace
+	// dns is keyed by cluster, then StatefulSet. The cluster "" holds the defaults.
 	dns map[string]map[string]dnsSettings
 }
 
-// readUserBase reads the directory dir of root, and checks everything that its kustomizations name. All of it must be on this
-// machine: something that is fetched during the build could change after the plan was approved.
+// readUserBase reads dir in root and checks everything that its kustomizations reference. Remote resources are rejected, because they
+// could change after the plan is approved.
 func readUserBase(root fs.FS, dir string) (userBase, error) {
 	tree := newBaseTree(root, dir)
 	if err := tree.load(dir); err != nil {
@@ -51,7 +51,7 @@ func readUserBase(root fs.FS, dir string) (userBase, error) {
 	return b, nil
 }
 
-// noKustomization says which file is missing, and what could be in it, or which directory may have been meant.
+// noKustomization suggests what to put in the kustomization, or which directory may have been intended.
 func noKustomization(t *baseTree) error {
 	for _, name := range kustomizationNames() {
 		if why, odd := t.odd[path.Join(t.dir, name)]; odd {
@@ -81,16 +81,15 @@ func noKustomization(t *baseTree) error {
 	return fmt.Errorf("spec.base has no kustomization.yaml; create one with resources: [%s]", strings.Join(manifests, ", "))
 }
 
-// copyInto copies the files to base/. They stay the same byte for byte, except for what kustomize could not read and what other
-// clusters could not accept.
+// copyInto copies the files to base/. They are unchanged except for UTF-8 conversion and the effect of stripLiveFields.
 func (b userBase) copyInto(files map[string][]byte) {
 	for name, data := range b.files {
 		files[path.Join("base", name)] = data
 	}
 }
 
-// complete adds to an overlay's values what only the base can tell: whether it contains its Namespace, and in which container
-// of each pool the image is replaced.
+// complete sets the values that depend on the base: its path, whether it has a Namespace, and each pool's DNS settings and database
+// container.
 func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []error {
 	var errs []error
 	v.BaseHasNamespace = b.hasNamespace
@@ -141,8 +140,8 @@ func chooseContainer(pool, wanted string, containers []string) (string, error) {
 	}
 }
 
-// noSuchPool returns the error for a missing StatefulSet, with the existing ones. If a cluster names no pools, the StatefulSet
-// must have the name of the deployment, which its author may not know.
+// noSuchPool lists the available StatefulSets. For a cluster without pools, it explains that the StatefulSet must have the deployment's
+// name.
 func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
 	there := "no apps/v1 StatefulSet"
 	switch len(sets) {

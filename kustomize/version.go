@@ -7,12 +7,11 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// versionTag matches a tag that tells a version: MAJOR.MINOR, perhaps with a patch number, and anything that the builder of the
-// image adds.
+// versionTag matches MAJOR.MINOR with an optional patch number, pre-release and build suffix.
 var versionTag = regexp.MustCompile(`^v?((?:0|[1-9]\d*)\.(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))?)(?:-((?:alpha|beta|rc)[0-9A-Za-z.-]*))?(?:[-_+].*)?$`)
 
-// VersionOf returns the version in an image's tag, such as v25.4.1 or v3.7.0-rc.0. It is empty if there is none, as with a
-// digest, latest or a date. Text after the version, such as -0 or -fips, says how the image was built, not what is in it.
+// VersionOf returns the version in an image tag, such as v25.4.1 or v3.7.0-rc.0, or "" for a digest, latest or a date. Build suffixes
+// such as -0 or -fips are dropped.
 func VersionOf(image string) string {
 	image, _, _ = strings.Cut(image, "@")
 	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
@@ -27,5 +26,5 @@ func VersionOf(image string) string {
 	return version
 }
 
-// since reports whether an image has the given version or a newer one. An image whose tag tells no version counts as older.
+// since returns false for an image without a version tag.
 func since(version, image string) bool { return semver.Compare(VersionOf(image), version) >= 0 }

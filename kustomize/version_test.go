@@ -34,8 +34,7 @@ func TestVersionOf(t *testing.T) {
 	}
 }
 
-// A flag that a release has replaced is only written differently for versions after that release, so that no replica restarts
-// because of it.
+// A replacement flag is only used from the release that introduced it, so that existing replicas do not restart.
 func TestAdvertisedFlagFollowsTheVersion(t *testing.T) {
 	for tag, want := range map[string]string{
 		"v25.4.1": "--advertise-host", "v26.4.9": "--advertise-host", "latest": "--advertise-host", "v27.1.0": "--advertise-addr",

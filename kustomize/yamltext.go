@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// diagnoseYAML explains why a text is not YAML, if the cause is its encoding, a Markdown code fence, an invisible character or a tab.
-// Other errors are left to kustomize, and so is JSON, which it may read with another parser.
+// diagnoseYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab. Other errors are
+// left to kustomize, as is JSON, for which it may use another parser.
 func diagnoseYAML(text []byte) (regions.SyntaxError, bool) {
 	_, suspect := regions.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
@@ -39,7 +39,6 @@ func diagnoseKeys(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
 	return regions.SyntaxError{}, false
 }
 
-// toUTF8 converts a YAML file beside the topology to the encoding that kustomize needs.
 func (r *besideReader) toUTF8(file string) error {
 	text := regions.InUTF8(r.files[file])
 	if found, invalid := diagnoseYAML(text); invalid {
@@ -56,8 +55,8 @@ func (r *besideReader) toUTF8(file string) error {
 	return nil
 }
 
-// losesDocuments reports whether kustomize accepts a file but silently ignores part of it: it does not find the document separators
-// in UTF-16, so it reads only the first document.
+// losesDocuments detects a file that kustomize silently truncates: it finds no document separators in UTF-16, so it reads only the first
+// document.
 func losesDocuments(data []byte) bool {
 	hasMark := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
 	if !hasMark {
@@ -67,8 +66,8 @@ func losesDocuments(data []byte) bool {
 	return len(docs) > 1 && slices.ContainsFunc(docs[1:], func(doc *yaml.Node) bool { return len(rootOf(doc).Content) > 0 })
 }
 
-// CheckEncodings returns a warning for each file added by AddNamed of which kustomize reads only the first document. The problems have
-// a path but no line.
+// CheckEncodings warns about each file from AddReferencedFiles of which kustomize reads only the first document. The problems have a
+// field path but no line.
 func (r Rendering) CheckEncodings() regions.Problems {
 	fields := map[string]string{besideDir: "spec.components"}
 	for _, o := range r.Overlays {
@@ -96,7 +95,7 @@ func (r Rendering) CheckEncodings() regions.Problems {
 	return out
 }
 
-// namedToUTF8 converts the manifests and patches that a kustomization in dir names. Data files of generators are left unchanged.
+// namedToUTF8 converts the manifests and patches that a kustomization references, but not generator data files.
 func (r *besideReader) namedToUTF8(dir string, root *yaml.Node) error {
 	for _, at := range slices.Concat(fileFields(), [][]string{{"resources"}, {"bases"}, {"generators"}, {"transformers"}, {"validators"}}) {
 		for _, entry := range scalars(root, at...) {

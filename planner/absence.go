@@ -5,20 +5,19 @@ import (
 	"strings"
 )
 
-// Absence says why a plan leaves a cluster alone and counts its replicas as down. It is empty for a cluster that the plan works on.
+// Absence is the reason why a plan skips a cluster and counts its replicas as down. It is empty for an available cluster.
 //
-// An emptied cluster is not absent: its replicas are brought back. Nor is a cluster of the region that --without names, if it
-// answers; only its vote on who may run does not count. A cluster that is no longer in the topology has no site at all.
+// An emptied cluster is available: its replicas are recreated. So is a reachable cluster in a region that --exclude-region names; it only
+// loses its vote in the lock quorum. The type does not apply to clusters that were removed from the topology.
 type Absence string
 
-// Why a cluster is left alone.
+// The reasons why a cluster is unavailable.
 const (
-	Silent        Absence = "silent"         // it does not answer
-	Evacuated     Absence = "evacuated"      // its region is evacuated, whether it answers or not
-	NamespaceGoes Absence = "namespace-goes" // its namespace is being deleted, and nothing can be made there
+	Silent        Absence = "silent"         // its API server cannot be reached
+	Evacuated     Absence = "evacuated"      // its region is evacuated, whether it is reachable or not
+	NamespaceGoes Absence = "namespace-goes" // its namespace is being deleted, so nothing can be created
 )
 
-// absence says why a cluster is left alone, judged by what was seen of it.
 func (in Input) absence(seen Observation) Absence {
 	switch {
 	case in.evacuated(seen.Cluster):
@@ -31,7 +30,7 @@ func (in Input) absence(seen Observation) Absence {
 	return ""
 }
 
-// away returns the clusters that are left alone, in rollout order.
+// away returns the clusters that the plan skips, in rollout order.
 func (in Input) away() []string {
 	var out []string
 	for _, c := range in.Topology.OrderedClusters() {
@@ -42,15 +41,14 @@ func (in Input) away() []string {
 	return out
 }
 
-// absent lists the clusters or regions that a plan leaves alone for one reason, with the words for that reason. In the words,
-// %s stands for the names.
+// absent lists the clusters or regions that are unavailable for one reason. In its messages, %s stands for the names.
 type absent struct {
 	names        []string
-	is           string // why they are left alone
-	until, order string // what ends that, and what people can do about it
+	is           string
+	until, order string // the condition that ends the unavailability, and the user's next step
 }
 
-// absent returns one entry per reason; those that need no waiting come first.
+// absent returns one group per reason, starting with those that need no waiting.
 func (p *Plan) absent() []absent {
 	return slices.DeleteFunc([]absent{
 		{p.Evacuated(), "%s is evacuated", "%s is restored", "run " + BringBack(p.Evacuated())},
@@ -62,7 +60,7 @@ func (p *Plan) absent() []absent {
 	}, func(a absent) bool { return len(a.names) == 0 })
 }
 
-// said fills in a sentence for each reason.
+// said formats one sentence per group.
 func (p *Plan) said(words func(absent) string) []string {
 	var out []string
 	for _, a := range p.absent() {
@@ -75,10 +73,9 @@ func (p *Plan) said(words func(absent) string) []string {
 	return out
 }
 
-// whyAway says why the plan leaves clusters alone.
 func (p *Plan) whyAway() string { return enumerate(p.said(func(a absent) string { return a.is })) }
 
-// Until says when the parts that a plan leaves out can be done. It is empty if the plan leaves nothing out.
+// Until describes the condition under which the deferred steps can run. It is empty if nothing is deferred.
 func (p *Plan) Until() string {
 	out := p.said(func(a absent) string { return a.until })
 	if len(out) == 0 && len(p.ToReplace) > 0 {
@@ -97,7 +94,7 @@ func (p *Plan) Until() string {
 	return strings.Join(out, " and ")
 }
 
-// comeBack returns what people can do to bring the absent clusters back.
+// comeBack tells the user how to make the skipped clusters available again.
 func (p *Plan) comeBack() string {
 	return strings.Join(p.said(func(a absent) string { return a.order }), ", ")
 }

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rejecting returns a world in which the API server of use1 rejects the wanted volumes of the StatefulSet.
+// rejecting makes the API server of use1 reject the StatefulSet's desired volumeClaimTemplates.
 func rejecting(w *world) *world {
 	volumes := func(size string) []any { return []any{map[string]any{"spec": map[string]any{"size": size}}} }
 	w.clusters["use1"].edit = func(o *regions.ObjectState) {
@@ -29,7 +29,7 @@ func rejecting(w *world) *world {
 	return w
 }
 
-// The advice about a refusal depends on whether the object exists, whether there is a database, and whether every cluster answers.
+// A refusal's hint depends on whether the object exists, whether a database exists, and whether all clusters are reachable.
 func TestAdvice(t *testing.T) {
 	t.Parallel()
 	topology := deployment(t, "cockroachdb", three, promised)
@@ -59,17 +59,17 @@ func TestAdvice(t *testing.T) {
 	golden.Assert(t, said.String(), "advice.golden")
 }
 
-// unrecorded returns a database that was installed by others with their own manifests, so that quorate cannot tell whether it has data.
+// unrecorded returns a generic database with no recorded installation and no ready pod, so quorate cannot tell whether it has data.
 func unrecorded(t *testing.T) *world {
 	w := installed(t, deployment(t, "generic", three))
 	for name, k := range w.clusters {
-		k.state.Record.Database.Installed = "" // the run ended before it was recorded
+		k.state.Record.Database.Installed = "" // the run crashed before recording it
 		w.put(name+"/bank", "pods=A~,A~,A~")
 	}
 	return w
 }
 
-// Before there is a database, a StatefulSet with a wrong field may be deleted: people who follow the hint can install.
+// Before the database is initialised, the hint is to delete the StatefulSet, and following it must allow the installation.
 func TestAdviceOnAnImmutableFieldBeforeTheDatabase(t *testing.T) {
 	t.Parallel()
 	w := rejecting(crashed(t, deployment(t, "cockroachdb", three, promised), "use1/names"))

@@ -2,7 +2,7 @@ package planner
 
 import "quorate.dev/quorate/regions"
 
-// Answering returns the names of the clusters that answered.
+// Answering returns the names of the reachable clusters.
 func Answering(observed []Observation) []string {
 	var out []string
 	for _, o := range observed {
@@ -13,7 +13,7 @@ func Answering(observed []Observation) []string {
 	return out
 }
 
-// States returns the states of the clusters that answered.
+// States returns the states of the reachable clusters.
 func States(observed []Observation) []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, o := range observed {

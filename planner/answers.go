@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The code that reads what databases print is in kustomize/answers. The names below are aliases for callers that still use them.
+// Package kustomize/answers parses database output. This file keeps aliases for existing callers.
 
 // Answer is an alias of answers.Answer.
 type Answer = answers.Answer
@@ -26,53 +26,53 @@ const (
 	QuorumAtOnce   = answers.QuorumAtOnce
 )
 
-// Judge is answers.Judge.
+// Judge calls [answers.Judge].
 func Judge(gate kustomize.Gate, port int, said []Answer, hosts []string) []string {
 	return answers.Judge(gate, port, said, hosts)
 }
 
-// JudgeGrowing is answers.JudgeGrowing.
+// JudgeGrowing calls [answers.JudgeGrowing].
 func JudgeGrowing(gate kustomize.Gate, port int, said []Answer, hosts, absent []string) []string {
 	return answers.JudgeGrowing(gate, port, said, hosts, absent)
 }
 
-// JudgeWithout is answers.JudgeWithout.
+// JudgeWithout calls [answers.JudgeWithout].
 func JudgeWithout(gate kustomize.Gate, port int, said []Answer, hosts, absent []string) []string {
 	return answers.JudgeWithout(gate, port, said, hosts, absent)
 }
 
-// ReadLeader is answers.ReadLeader.
+// ReadLeader calls [answers.ReadLeader].
 func ReadLeader(ask kustomize.Ask, stdout string) (self string, leader string, err error) {
 	return answers.ReadLeader(ask, stdout)
 }
 
-// ReadAddress is answers.ReadAddress.
+// ReadAddress calls [answers.ReadAddress].
 func ReadAddress(how kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
 	return answers.ReadAddress(how, stdout, host, port)
 }
 
-// ReadReplication is answers.ReadReplication.
+// ReadReplication calls [answers.ReadReplication].
 func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replication, error) {
 	return answers.ReadReplication(how, stdout)
 }
 
-// ReadVoters is answers.ReadVoters.
+// ReadVoters calls [answers.ReadVoters].
 func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, error) {
 	return answers.ReadVoters(how, stdout)
 }
 
-// ReadDisks is answers.ReadDisks.
+// ReadDisks calls [answers.ReadDisks].
 func ReadDisks(how kustomize.Stores, stdout string) ([]Disk, error) {
 	return answers.ReadDisks(how, stdout)
 }
 
-// ReadQuorum is answers.ReadQuorum.
+// ReadQuorum calls [answers.ReadQuorum].
 func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumAnswer {
 	return answers.ReadQuorum(hooks, id, serves, noQuorum)
 }
 
-// KnowsQuorum is answers.KnowsQuorum.
+// KnowsQuorum calls [answers.KnowsQuorum].
 func KnowsQuorum(hooks kustomize.Hooks) bool { return answers.KnowsQuorum(hooks) }
 
-// Unanswered is answers.Unanswered.
+// Unanswered calls [answers.Unanswered].
 func Unanswered(argv []string, reason string) Output { return answers.Unanswered(argv, reason) }

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// applyObjects makes the objects of every cluster match its overlay: the namespace first, then everything else. This moves no
-// pods, since each partition is held before a template changes.
+// applyObjects applies every cluster's overlay, the namespace first. It restarts no pods, because each partition is pinned before its pod
+// template changes.
 func applyObjects(pic *picture, d *draft) {
 	recordRebuilt(pic, d)
 	for _, s := range pic.sites {
@@ -24,7 +24,7 @@ func applySite(pic *picture, d *draft, s *site) {
 		switch {
 		case ref.Is("Namespace"):
 			namespaces = append(namespaces, ref)
-		case !startsNameServer(s, ref): // the name server starts once its credentials are in place
+		case !startsNameServer(s, ref): // the DNS server starts once its credentials exist
 			rest = append(rest, ref)
 		}
 	}
@@ -49,8 +49,7 @@ func applySite(pic *picture, d *draft, s *site) {
 	}, append(slices.Clone(d.rebuilt), before)...)
 }
 
-// toApply returns the objects that an apply to this site has to write: those that change, and those that the record does not
-// list as ours yet.
+// toApply returns the objects that change, and those that the state ConfigMap's inventory does not list yet.
 func toApply(d *draft, s *site) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, ref := range s.desiredRefs() {
@@ -72,10 +71,9 @@ func namespaceSummary(s *site, namespaces []regions.ObjectRef) string {
 	return fmt.Sprintf("%s namespace %s in %s", verb, namespaces[0].Name, s.name)
 }
 
-// holdBefore raises the partition of every pool whose template changes, so that applying the template moves no pod. It also
-// does so after an unfinished update, which may have left the partition low. A pool whose controller could roll pods by itself
-// is held too, and first: that happens after a run that crashed right after it had lowered the partition, or after somebody
-// applied a template by hand.
+// holdBefore pins the partition of every pool whose pod template changes, so that the apply restarts no pod. Pools whose controller could
+// restart pods at any time are pinned too, and first. That state follows a run that crashed just after lowering the partition, or a
+// manually applied template.
 func holdBefore(pic *picture, d *draft, s *site, before string) string {
 	var rolling, others []*pool
 	for _, p := range s.pools {
@@ -117,8 +115,8 @@ func (pic *picture) isStateConfigMapOutdated(s *site) bool {
 		slices.ContainsFunc(pic.sites, func(other *site) bool { return record.Clusters[other.name] == "" })
 }
 
-// shared returns the objects in which other managers own fields that have our values. Applying them takes a forced apply, only
-// to take over the ownership.
+// shared returns the objects in which other field managers own fields with the same values. Taking ownership of these fields needs a
+// forced apply.
 func shared(s *site) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, ref := range s.desiredRefs() {

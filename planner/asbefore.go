@@ -6,17 +6,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// When somebody has deleted a StatefulSet together with its pods, it is created again with its former pod template, and its
-// replicas come back with that one. Only then does it get the template of the topology, in an update like any other: with a
-// canary, a check of the database after each replica, and a way back. This takes two steps, since a StatefulSet without
-// replicas forgets its former template as soon as it gets another one. A former template is not used if nobody knows whether it
-// ever worked.
+// A StatefulSet that was deleted together with its pods is recreated with its previous pod template. Once its replicas have recovered, it
+// gets the topology's template in a normal update, with a canary, health checks and the option to roll back. This needs two steps,
+// because a StatefulSet without replicas drops its previous revision as soon as its template changes. A previous template that is not
+// known to have worked is not used.
 
-// formerRevision stands for the revision of the recorded template: it has no real name while the StatefulSet is gone.
+// formerRevision is a placeholder for the revision of the recorded template, which has no name while the StatefulSet is missing.
 const formerRevision = "former"
 
-// asBefore returns the StatefulSet of a pool as a run will create it before its replicas come back. It returns nil if the
-// StatefulSet exists, never existed, or gets the same template as before.
+// asBefore returns the pool's StatefulSet as a run will recreate it. It returns nil if the StatefulSet never existed, or if its template
+// is unchanged.
 func (p *pool) asBefore(pic *picture) *regions.StatefulSetState {
 	s, former := p.site, pic.Former[p.site.name][p.name]
 	desired := s.desiredSet(p.name)
@@ -33,12 +32,11 @@ func (p *pool) asBefore(pic *picture) *regions.StatefulSetState {
 	}
 }
 
-// comesBackAsBefore reports whether the plan is based on what asBefore returned.
+// comesBackAsBefore reports whether the pool's StatefulSet comes from statefulSetWithPreviousTemplate.
 func (p *pool) comesBackAsBefore() bool {
 	return p.live != nil && p.live.CurrentRevision == formerRevision
 }
 
-// former returns the StatefulSets of a site that are created with their former template.
 func (s *site) former() []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, ref := range s.desiredRefs() {
@@ -51,8 +49,7 @@ func (s *site) former() []regions.ObjectRef {
 	return out
 }
 
-// renew gives the StatefulSets that were created with their former template the one of the topology, once their replicas are
-// back. This restarts none of them.
+// renew applies the topology's pod template to StatefulSets that were recreated with their previous one. It restarts no pods.
 func renew(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if refs := s.former(); len(refs) > 0 {

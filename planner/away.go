@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// EvacuationOf returns the evacuation in force for a cluster, judged by the records of all clusters. It returns false if there is none.
+// EvacuationOf returns a cluster's current evacuation according to all state ConfigMaps, or false if it is not evacuated.
 func EvacuationOf(cluster string, observed []Observation, now time.Time) (regions.Evacuation, bool) {
 	return regions.EvacuationOf(cluster, now, func(yield func(map[string]regions.Evacuation) bool) {
 		for i := range observed {
@@ -20,8 +20,8 @@ func EvacuationOf(cluster string, observed []Observation, now time.Time) (region
 	})
 }
 
-// Heard returns the observations with only those decisions of people that enough clusters confirm (regions.Votes). Observations
-// of clusters that did not answer stay as they are.
+// Heard returns the observations with only those user decisions that enough clusters confirm ([regions.Votes]). Observations of
+// unreachable clusters are unchanged.
 func Heard(t *regions.Topology, without []string, observed []Observation) []Observation {
 	out := slices.Clone(observed)
 	var states []regions.ClusterState
@@ -39,16 +39,16 @@ func Heard(t *regions.Topology, without []string, observed []Observation) []Obse
 	return out
 }
 
-// evacuated reports whether the replicas of a cluster have to stay away: its region was evacuated, and this plan does not bring it back.
+// evacuated reports whether the cluster's region is evacuated and this plan does not restore it.
 func (in Input) evacuated(cluster string) bool {
-	if in.Offline || regions.Leaves(in.Topology, cluster) { // nothing starts replicas in one that leaves
+	if in.Offline || regions.Leaves(in.Topology, cluster) { // no replicas are started in a removed cluster
 		return false
 	}
 	_, away := EvacuationOf(cluster, in.Observed, in.Now)
 	return away && !slices.Contains(in.Returns, in.Topology.RegionOf(cluster))
 }
 
-// doubt says which records tell of an evacuation of the region and which do not, if they disagree. It is empty if they agree.
+// doubt describes how the state ConfigMaps disagree on the region's evacuation. It is empty if they agree.
 func (pic *picture) doubt(region string) string {
 	for _, s := range pic.in(region) {
 		for _, o := range pic.Observed {
@@ -60,7 +60,7 @@ func (pic *picture) doubt(region string) string {
 	return ""
 }
 
-// noteEvacuated notes which regions are left alone because they are evacuated, and for which regions the records disagree.
+// noteEvacuated also notes the regions on which the state ConfigMaps disagree.
 func noteEvacuated(pic *picture, d *draft) {
 	away := d.plan.Evacuated()
 	for _, region := range pic.Topology.Spec.Regions {
@@ -80,7 +80,6 @@ func noteEvacuated(pic *picture, d *draft) {
 	}
 }
 
-// names returns the names of the clusters for which picks is true, in the plan's order.
 func (p *Plan) names(picks func(ClusterView) bool) []string {
 	var out []string
 	for _, c := range p.Clusters {
@@ -91,24 +90,22 @@ func (p *Plan) names(picks func(ClusterView) bool) []string {
 	return out
 }
 
-// Unreachable returns the clusters that did not answer although they should have, and those whose namespace is being deleted,
-// in the plan's order.
+// Unreachable returns the clusters that are unreachable or whose namespace is being deleted, in plan order. It omits evacuated clusters.
 func (p *Plan) Unreachable() []string {
 	return p.names(func(c ClusterView) bool { return !c.Reachable && !c.Evacuated })
 }
 
-// Away returns the clusters that the plan leaves alone and whose replicas count as down: those that did not answer, and those
-// of evacuated regions.
+// Away returns the unreachable and evacuated clusters. The plan skips them and counts their replicas as down.
 func (p *Plan) Away() []string {
 	return p.names(func(c ClusterView) bool { return !c.Reachable || c.Evacuated })
 }
 
-// Answering returns the clusters that answered, including evacuated ones: they too have a vote on who may run.
+// Answering returns the reachable clusters, including evacuated ones, which still vote in the lock quorum.
 func (p *Plan) Answering() []string {
 	return p.names(func(c ClusterView) bool { return c.Reachable })
 }
 
-// Evacuated returns the evacuated regions, in the plan's order.
+// Evacuated returns the evacuated regions, in plan order.
 func (p *Plan) Evacuated() []string {
 	var out []string
 	for _, c := range p.Clusters {
@@ -119,14 +116,14 @@ func (p *Plan) Evacuated() []string {
 	return out
 }
 
-// Restorable returns the evacuated regions that can be brought back now, because all their clusters answer.
+// Restorable returns the evacuated regions whose clusters are all reachable.
 func (p *Plan) Restorable() []string {
 	return slices.DeleteFunc(p.Evacuated(), func(region string) bool {
 		return slices.ContainsFunc(p.Clusters, func(c ClusterView) bool { return c.Region == region && !c.Reachable })
 	})
 }
 
-// BringBack returns the command that brings evacuated regions back, as a part of a sentence.
+// BringBack returns the commands that restore evacuated regions, as part of a sentence.
 func BringBack(regions []string) string {
 	var out []string
 	for _, region := range regions {

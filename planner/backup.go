@@ -6,24 +6,23 @@ import (
 	"time"
 )
 
-// Backup says what is known about the database's latest backup.
+// Backup describes the database's latest backup.
 type Backup struct {
-	Asked   bool      // rollout.requireBackup asks for a backup, and the database or rollout.backupCommand was asked for the latest one
-	Ended   time.Time // zero: there is none, or it is not known
-	Problem string    // why it is not known
-	Waived  bool      // the run goes back to what was there before, so it does not wait for a backup
-	// Set if the plan is only looked at, so that the run has to find out:
+	Asked   bool      // rollout.requireBackup is set, and the database or rollout.backupCommand was queried
+	Ended   time.Time // when it finished; zero if there is none or it is unknown
+	Problem string    // why it is unknown
+	Waived  bool      // the run is a rollback, which needs no backup
+	// These fields are set if planning skipped the check, so that the run has to make it.
 	Unasked   []string // rollout.backupCommand, if it was not run
-	Forbidden bool     // the database was not asked, because the rights for it are missing
+	Forbidden bool     // no permission to query the database
 }
 
-// NeedsBackup reports whether rollout.requireBackup asks for a backup before the plan's updates.
+// NeedsBackup reports whether rollout.requireBackup applies to the plan's updates.
 func NeedsBackup(in Input) bool {
 	return in.Topology.Spec.Rollout.RequireBackupDuration() > 0 && !in.Backup.Waived && len(newPicture(in).outdatedReplicas().update) > 0
 }
 
-// refuseWithoutBackup refuses to update replicas if the latest backup is older than rollout.requireBackup allows. Replicas that
-// are down are repaired all the same.
+// refuseWithoutBackup refuses updates if the latest backup is older than rollout.requireBackup allows. Repairs are still allowed.
 func refuseWithoutBackup(pic *picture, d *draft) {
 	most := pic.Topology.Spec.Rollout.RequireBackupDuration()
 	if most == 0 || pic.Backup.Waived || !d.plan.Has(func(t Traits) bool { return t.Backup }) {
@@ -54,8 +53,7 @@ func refuseWithoutBackup(pic *picture, d *draft) {
 	})
 }
 
-// noteUnasked says what was not asked for the latest backup although the run will depend on it. The topology may come from
-// anybody, so looking at a plan runs no program that it names.
+// noteUnasked notes that the run will make the backup check. The topology may be untrusted, so planning runs no program that it names.
 func noteUnasked(b Backup, d *draft) {
 	switch {
 	case len(b.Unasked) > 0:

@@ -8,13 +8,13 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// An update needs a recent backup if the topology asks for one. A rollback does not, and neither does a plan that updates nothing.
+// With rollout.requireBackup, an update needs a recent backup. A rollback or a plan without updates does not.
 func TestRequireBackup(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 	for name, test := range map[string]struct {
 		backup  planner.Backup
-		same    bool // nothing has to be updated
+		same    bool
 		refused bool
 		unasked []string
 	}{

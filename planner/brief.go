@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Brief says in one line what a plan does.
+// Brief summarises the plan in one line.
 func (p *Plan) Brief() string {
 	text := "Objects: " + p.objectCounts() + "."
 	if p.Discards {

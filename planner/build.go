@@ -6,9 +6,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Build makes the plan. It never fails: what is not allowed becomes a refusal, and a cluster that could not be read is marked
-// as unreachable; everything else is in the plan as well. The same input gives the same plan, in whatever order its
-// observations come.
+// Build builds the plan for an apply. It never fails: a forbidden change becomes a refusal, and a cluster that could not be read is
+// marked unreachable. The same input gives the same plan, regardless of the order of its observations.
 func Build(in Input) *Plan {
 	pic := newPicture(in)
 	steps := installation()
@@ -23,16 +22,16 @@ func Build(in Input) *Plan {
 		summariseRemoval, requireRemovalApproval, recordScaleInState)
 }
 
-// operation is one thing that a plan does: it reads the picture and adds its steps to the draft.
+// operation is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.
 type operation func(*picture, *draft)
 
-// review returns what comes before the steps of every plan: what would change, and what must not be done.
+// review returns the operations that diff the objects and refuse unsafe changes before any step is added.
 func review() []operation {
 	staying := forStaying(compareObjects, checkVolumes, noteKeptVolumes, noteReadOnly, noteForced)
 	return append([]operation{listClusters, refuseUnsafe, checkManifests}, staying...)
 }
 
-// installation returns the operations that bring up a database that has no data yet, in the order of their steps.
+// installation returns the operations that install a new database, in step order.
 func installation() []operation {
 	return []operation{
 		applyObjects,
@@ -46,8 +45,8 @@ func installation() []operation {
 	}
 }
 
-// operations returns the operations on a database that has data, in the order of their steps: replicas that are down are
-// repaired before a healthy one is touched. For a new operation, write a file of its own and add a line here.
+// operations returns the operations for an initialised database, in step order. Replicas that are down are repaired before any healthy
+// replica is restarted. To add an operation, put it in its own file and list it here.
 func operations() []operation {
 	return []operation{
 		leaveAt(leaveFirst),
@@ -97,12 +96,12 @@ func operations() []operation {
 	}
 }
 
-// write runs the operations, which write the plan. The final ones see all steps, and run even if the others stopped early.
+// write builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
 func write(pic *picture, ops []operation, final ...operation) *Plan {
 	d := pic.newPlanBuilder()
 	for _, plan := range ops {
 		if plan(pic, d); len(d.waits) > 0 {
-			break // no healthy replica is touched while another one is down
+			break // no healthy replica is restarted while another replica is down
 		}
 	}
 	dropIdle(pic, d)
@@ -122,7 +121,7 @@ func write(pic *picture, ops []operation, final ...operation) *Plan {
 	return d.plan
 }
 
-// listClusters lists the clusters, and notes which of them the plan leaves alone.
+// listClusters adds the clusters to the plan, with a note for each that is skipped.
 func listClusters(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		d.plan.Clusters = append(d.plan.Clusters, s.view())
@@ -137,7 +136,6 @@ func listClusters(pic *picture, d *draft) {
 	listLeavers(pic, d)
 }
 
-// view returns the cluster as the plan shows it.
 func (s *site) view() ClusterView {
 	state, trouble := s.answer.State, s.answer.Unreachable
 	if s.namespaceGoes() {

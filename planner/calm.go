@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// calm is the condition for taking a region away on purpose: all replicas are up, and nothing else is under way.
+// calm is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
 type calm struct {
-	begins  string // what is about to begin, such as "a drill begins"
-	without string // a region that may be down already; empty: none
+	begins  string // for messages, such as "a drill"
+	without string // a region that may already be down, if any
 }
 
 func (c calm) refuse(pic *picture, d *draft) {
@@ -32,7 +32,7 @@ func (c calm) refuse(pic *picture, d *draft) {
 	}
 	for _, p := range pic.pools() {
 		if p.live == nil {
-			continue // its replicas are down
+			continue // its replicas are reported as down below
 		}
 		if len(p.site.state.Adrift(p.name)) > 0 {
 			d.refuse(Refusal{
@@ -41,7 +41,7 @@ func (c calm) refuse(pic *picture, d *draft) {
 			})
 			continue
 		}
-		emptied := p.site.region == c.without && p.replicas() == 0 // by a run that died before the controller saw it
+		emptied := p.site.region == c.without && p.replicas() == 0 // by a run that crashed before the controller observed it
 		if reason := p.poolPendingUpdateReason(); reason != "" && !emptied {
 			d.refuse(Refusal{
 				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": " + reason,

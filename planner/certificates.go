@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// certify gives the replicas of every cluster the certificates that they need, before any of them starts or restarts.
+// certify gives the replicas in every cluster the certificates that they need, before any replica starts or restarts.
 func certify(pic *picture, d *draft) {
 	if pic.Topology.Secure() && !regions.RequiresCertificates(pic.Topology) {
 		d.note("traffic between replicas is unencrypted, and clients can connect with or without a certificate. Once all clients use " +
@@ -36,15 +36,15 @@ func certify(pic *picture, d *draft) {
 	}
 }
 
-// issueDue issues certificates that are missing, about to end, or to be replaced. If the trusted authorities are about to
-// change, that move brings new certificates too, so they are not issued here.
+// issueDue issues certificates that are missing, expiring or being rotated. It skips clusters that a CA rotation phase gives new
+// certificates anyway.
 func issueDue(pic *picture, d *draft, present, target int) {
 	var steps []Step
 	for _, s := range pic.sites {
 		if s.away() {
 			continue
 		}
-		generation := present // so that replicas with new certificates trust the others and are trusted by them
+		generation := present // so that replicas with new certificates and the others trust each other
 		if s.certified() {
 			generation = s.state.Certificates.Generation
 		}
@@ -53,12 +53,12 @@ func issueDue(pic *picture, d *draft, present, target int) {
 			why = "rotation was requested"
 		}
 		step := certificatesStep(s, "", "Issue certificates for "+s.name, why, generation)
-		if why == "" && s.unproven() { // before any move that depends on it
+		if why == "" && s.unproven() { // before any rotation phase that depends on them
 			step = unprovenStep(s, generation)
 		} else if why == "" || (s.certified() || pic.replacement() > 0) && generation < target {
 			continue
 		}
-		step.Payload.Together = generation > 0 && generation == pic.CA.Replaces // some may have lost their keys too
+		step.Payload.Together = generation > 0 && generation == pic.CA.Replaces // some replicas may have lost their keys too
 		if pic.Rotation == RotateCertificates {
 			step.Payload.IssuedAfter = pic.Now
 		}
@@ -67,15 +67,14 @@ func issueDue(pic *picture, d *draft, present, target int) {
 	d.together(steps)
 }
 
-// replaceAuthority makes the moves one after the other, each in all clusters before the next, so that the replicas trust one
-// another at every moment.
+// replaceAuthority completes each rotation phase in all clusters before the next, so that the replicas always trust each other.
 func replaceAuthority(pic *picture, d *draft, target int) {
 	lowest, highest := certificates.Generations(pic.answers)
 	if next := pic.replacement(); next > 0 {
 		replaceLost(pic, d, next)
 		return
 	}
-	// After a loss, the authority is replaced in a single move, however far an earlier replacement had come.
+	// Starting no lower than highest lets a lost CA be replaced in one phase, regardless of any earlier rotation.
 	for generation := max(lowest+1, highest); generation <= target; generation++ {
 		var steps []Step
 		for _, s := range pic.sites {
@@ -99,8 +98,8 @@ func replacingStep(s *site, generation int) Step {
 	return certificatesStep(s, id, summary, "part of the CA rotation", generation)
 }
 
-// replaceLost has the replicas trust the next authority beside the one whose key is lost. Clusters that keep their certificates
-// come first: once they trust both authorities, the others may show certificates of the next one.
+// replaceLost adds a new CA to the trust bundle beside the CA whose key is lost. Clusters that keep their certificates go first: once
+// they trust both CAs, the others can serve certificates from the new one.
 func replaceLost(pic *picture, d *draft, generation int) {
 	var carrying, anew []Step
 	without := pic.withoutKeys()
@@ -121,7 +120,7 @@ func replaceLost(pic *picture, d *draft, generation int) {
 	d.together(anew)
 }
 
-// unproven reports whether a run gave the replicas certificates, but ended before it saw all of them show these.
+// unproven reports whether a run issued certificates but stopped before verifying that all replicas serve them.
 func (s *site) unproven() bool { return s.state.Record.Trust.Unproven != "" }
 
 func unprovenStep(s *site, generation int) Step {
@@ -136,13 +135,13 @@ func certificatesStep(s *site, suffix, summary, why string, generation int) Step
 	}
 }
 
-// certified reports whether the site's replicas have certificates of the deployment's own authority, valid or not.
+// certified reports whether the replicas have certificates, valid or not, from the deployment's own CA.
 func (s *site) certified() bool {
 	certs := s.state.Certificates
 	return certs != nil && len(certs.Chains) > 0 && !certs.OfOthers
 }
 
-// together adds steps that do not wait for one another. The next step waits for all of them.
+// together adds steps that run in parallel. The next step in the chain waits for all of them.
 func (d *draft) together(steps []Step) {
 	var added []string
 	for _, s := range steps {

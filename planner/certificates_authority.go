@@ -9,38 +9,36 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// CA is what is known about a deployment's certificate authority, if certificates have to be issued (AsksCA). It contains no key.
+// CA describes the deployment's certificate authority when certificates must be issued (see NeedsCAStatus). It contains no key.
 type CA struct {
 	Asked bool
-	// Kept has the certificates of the authorities whose keys clusters keep, as PEM, and KeptIn names these clusters. Both are
-	// empty if no cluster that answers keeps one.
+	// Kept has the PEM certificates of the CAs whose keys are stored in clusters, and KeptIn names those clusters. Both are empty if no
+	// reachable cluster has a key.
 	Kept   string
 	KeptIn []string
-	// Unread says why nobody could look for them. It is empty if they were looked for.
+	// Unread is the reason why the CA Secrets could not be read, if any.
 	Unread string
-	// Problem is what is wrong with the authorities that are kept; empty: nothing.
+	// Problem describes what is wrong with the stored CAs, if anything.
 	Problem string
-	// Replaces is the generation in which the replicas trust an authority that was made because the key of the present one is
-	// lost; 0: there is none.
+	// Replaces is the generation in which the replicas trust a CA that was created to replace one with a lost key, or 0.
 	Replaces int
-	// Trust says which authorities the replicas trust.
+	// Trust describes the CAs that the replicas trust.
 	Trust certificates.Trust
 }
 
-// codeLostCA is the code of the refusal if nobody can sign the certificates.
 const codeLostCA = "ca-lost"
 
-// signer says who can sign the certificates of a plan.
+// signer tells whether a CA key is available to sign the plan's certificates.
 type signer int
 
 const (
-	signerKept    signer = iota // a cluster keeps the key, or nobody has looked
-	signerFirst                 // nobody yet: a run makes the first authority
-	signerGone                  // nobody, and only disks are left of the database
-	signerLost                  // nobody, while replicas trust an authority
-	signerAway                  // nobody that answers: a silent cluster may keep the key
-	signerForeign               // one that the replicas do not trust
-	signerSpoilt                // nobody until a person has repaired what the clusters keep
+	signerKept    signer = iota // a cluster has the key, or this was not checked
+	signerFirst                 // the run creates the first CA
+	signerGone                  // no key, and only the database's volumes remain
+	signerLost                  // no key, and running replicas trust the CA
+	signerAway                  // an unavailable cluster may have the key
+	signerForeign               // the replicas do not trust the stored CA
+	signerSpoilt                // the user must repair the CA Secret
 )
 
 func (in Input) signer() signer {
@@ -64,7 +62,7 @@ func (in Input) signer() signer {
 	return signerFirst
 }
 
-// certifiedClusters returns the clusters in which replicas run with certificates: they and their clients depend on an authority.
+// certifiedClusters returns the clusters in which replicas run with certificates, so that they and their clients depend on a CA.
 func (in Input) certifiedClusters() []string {
 	var out []string
 	for _, state := range in.states() {
@@ -75,18 +73,18 @@ func (in Input) certifiedClusters() []string {
 	return out
 }
 
-// Certified reports whether any replica of the cluster runs with certificates.
+// Certified reports whether any replica in the cluster runs with certificates.
 func Certified(t *regions.Topology, state regions.ClusterState) bool {
 	return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return pod.Running() && !RunsInsecurely(t, state, pod) })
 }
 
-// hadClients reports whether a database that is down probably had clients with certificates: its record says that it has data,
-// or there are disks without a record. If any replica runs, or last ran, without certificates, nobody depends on an authority.
+// hadClients reports whether a stopped database probably had clients with certificates: its state ConfigMap shows that it has data, or
+// there are PVCs without a state ConfigMap. It is false if any replica runs, or last ran, without certificates.
 func (in Input) hadClients() bool {
 	recorded, claims, data := false, false, false
 	for _, s := range in.states() {
 		if slices.ContainsFunc(s.Pods, regions.PodState.Running) || hadNone(in.Topology, s) {
-			return false // without certificates: no replica that has some runs where this is asked
+			return false // callers have ruled out running replicas with certificates
 		}
 		database := s.Record.Database
 		recorded, claims = recorded || s.Record.Exists, claims || len(s.Claims) > 0
@@ -95,7 +93,6 @@ func (in Input) hadClients() bool {
 	return data || claims && !recorded
 }
 
-// hadNone reports whether the replicas of a cluster last ran without certificates.
 func hadNone(t *regions.Topology, state regions.ClusterState) bool {
 	return slices.ContainsFunc(state.StatefulSets, func(set regions.StatefulSetState) bool {
 		return slices.ContainsFunc(set.Revisions, func(r regions.Revision) bool {
@@ -104,13 +101,12 @@ func hadNone(t *regions.Topology, state regions.ClusterState) bool {
 	})
 }
 
-// AsksCA reports whether some certificates have to be issued, so that the plan depends on who keeps the key of the certificate
-// authority and on which authorities the replicas trust.
+// AsksCA reports whether certificates must be issued, so that the plan needs Input.CA.
 func AsksCA(in Input) bool {
 	return in.Topology.IssuesCertificates() && !in.Offline && (in.Rotation != "" || len(in.uncertified()) > 0)
 }
 
-// uncertified returns the clusters that answer and need new certificates, each with the reason.
+// uncertified returns the reason for each available cluster that needs new certificates.
 func (in Input) uncertified() map[string]string {
 	out := map[string]string{}
 	for _, s := range in.states() {
@@ -121,8 +117,8 @@ func (in Input) uncertified() map[string]string {
 	return out
 }
 
-// replacement returns the generation in which the replicas trust the next authority too, if somebody asked to replace one whose
-// key is lost. It returns 0 if no key is lost, or if the replicas trust the next one already.
+// replacement returns the generation in which the replicas also trust the new CA, if the user asked to rotate a CA whose key is lost. It
+// returns 0 if no key is lost, or if the replicas already trust the new CA.
 func (in Input) replacement() int {
 	if in.Rotation != RotateAuthority {
 		return 0
@@ -138,9 +134,8 @@ func (in Input) replacement() int {
 	return next
 }
 
-// TrustUnrecorded returns the authorities that the replicas of each cluster trust, as PEM, if the record of the cluster
-// differs: an earlier version of quorate gave them their certificates. Authorities that the replicas may not have read yet are
-// left out.
+// TrustUnrecorded returns, by cluster, the PEM trust bundles that differ from the state ConfigMap because an earlier version of quorate
+// issued the certificates. It omits bundles that the replicas may not have loaded yet.
 func TrustUnrecorded(in Input) map[string]string {
 	out := map[string]string{}
 	for _, s := range in.states() {
@@ -153,8 +148,8 @@ func TrustUnrecorded(in Input) map[string]string {
 	return out
 }
 
-// MakesCA returns nil if a run may make a certificate authority because no cluster keeps one, and the authority that the
-// replicas go on trusting beside it, as PEM. The error says why it may not.
+// MakesCA returns an error if a run may not create a CA although no cluster has one. Otherwise it returns the PEM certificate of the
+// previous CA that the replicas must still trust, if any.
 func MakesCA(in Input) (former string, err error) {
 	if refusal := RefusedCA(in); refusal != nil {
 		return "", fmt.Errorf("%s: %s", refusal.Message, refusal.Hint)
@@ -165,7 +160,7 @@ func MakesCA(in Input) (former string, err error) {
 	return "", nil
 }
 
-// refuseUnsigned refuses a plan whose certificates nobody can sign, or would be refused by the replicas.
+// refuseUnsigned refuses a plan whose certificates cannot be signed, or would be rejected by the replicas.
 func refuseUnsigned(pic *picture, d *draft) {
 	if !AsksCA(pic.Input) {
 		return
@@ -187,7 +182,6 @@ func refuseUnsigned(pic *picture, d *draft) {
 	}
 }
 
-// noteLost says what follows from the loss of the authority's key.
 func noteLost(pic *picture, d *draft) {
 	d.note("no cluster has the private key of the current CA, so quorate creates a new CA. The replicas will trust both CAs. " +
 		strings.Join(pic.CA.Trust.Told, "; "))
@@ -206,7 +200,7 @@ func (in Input) withoutKeys() []string {
 	})
 }
 
-// RefusedCA says why certificates cannot be issued, and what to do. It returns nil if they can.
+// RefusedCA returns the refusal if certificates cannot be issued, and otherwise nil.
 func RefusedCA(in Input) *Refusal {
 	secret := regions.CAName(in.Topology.Metadata.Name)
 	restore := fmt.Sprintf("restore Secret %s from a backup into its original namespace in any one cluster", secret)
@@ -242,8 +236,8 @@ func RefusedCA(in Input) *Refusal {
 	}
 }
 
-// refusedWhileLost is for replicas that run while the key of their authority is lost. Only a replacement of the authority is
-// allowed, and only if it is known which authorities to trust meanwhile.
+// refusedWhileLost handles running replicas whose CA key is lost. It allows only a CA rotation, and only if the currently trusted CA is
+// known.
 func (in Input) refusedWhileLost(restore, told string) *Refusal {
 	afresh := "stop all replicas at once (`kubectl scale statefulset NAME --replicas=0` in every cluster). Then run `quorate apply " +
 		"--new-ca` to start them with new certificates"
@@ -274,7 +268,7 @@ func (in Input) refusedWhileLost(restore, told string) *Refusal {
 	return nil
 }
 
-// dueText names the first cluster that needs certificates, with the reason, in brackets. It is empty if none does.
+// dueText names the first cluster that needs certificates, with the reason, in parentheses. It is empty if there is none.
 func (in Input) dueText() string {
 	due := in.uncertified()
 	for _, c := range in.Topology.OrderedClusters() {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// TestWhoSigns: who may issue certificates depends on what clusters keep, what runs, and what people said.
+// Whether certificates can be issued depends on the stored CA key, the running replicas and the requested rotation.
 func TestWhoSigns(t *testing.T) {
 	t.Parallel()
 	authority := func() string {
@@ -90,7 +90,7 @@ func TestWhoSigns(t *testing.T) {
 	}
 }
 
-// TestUnprovenCertificates: if a run died before it saw the replicas show their certificates, the next run makes sure of that.
+// If a run crashed before verifying that the replicas present their certificates, the next run verifies it.
 func TestUnprovenCertificates(t *testing.T) {
 	t.Parallel()
 	for run, steps := range map[string]int{"": 0, "20260301T120000Z-abcdef": 1} {
@@ -105,7 +105,7 @@ func TestUnprovenCertificates(t *testing.T) {
 
 		s.state.Certificates = &regions.CertificatesState{Generation: certificates.MoveIssue, Chains: chains}
 		d = &draft{plan: &Plan{}}
-		issueDue(pic, d, certificates.MoveIssue, certificates.MoveIssue+1) // the next move waits for it too
+		issueDue(pic, d, certificates.MoveIssue, certificates.MoveIssue+1) // the next rotation phase also waits for it
 		assert.Equal(t, len(d.plan.Steps), steps)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// useBrought refuses unfit certificates of others before any replica depends on them, and has the replicas take up new ones.
-// Certificates that cert-manager has yet to issue are checked by the same rules as soon as they exist.
+// useBrought refuses invalid user-provided certificates before any replica depends on them, and makes the replicas load new ones.
+// Certificates that cert-manager has yet to issue get the same checks as soon as they exist.
 func useBrought(pic *picture, d *draft) {
 	for _, p := range regions.CheckAlsoTrust(pic.Topology, pic.Now) {
 		d.note(p.Message + "; " + p.Hint + " (" + p.Code + ")")
@@ -36,7 +36,6 @@ func useBrought(pic *picture, d *draft) {
 	})
 }
 
-// refuseUnfit refuses certificates that will not do.
 func refuseUnfit(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if len(certificates.Awaited(pic.Topology, s.name, pic.answers)) > 0 && pic.Topology.AsksCertManager() {
@@ -53,8 +52,7 @@ func refuseUnfit(pic *picture, d *draft) {
 	}
 }
 
-// renewalHint says which certificates are needed: some of an authority that lasts, if the present authority ends too early, or
-// else some for the right names.
+// renewalHint asks for a longer-lived CA if the current one expires too early, and otherwise lists the required names.
 func (pic *picture) renewalHint(s *site) string {
 	if first, _ := certificates.Lasts(pic.Topology, s.name, pic.answers); first.Authority != "" {
 		return HowToRenew(pic.Topology, s.name)
@@ -63,7 +61,7 @@ func (pic *picture) renewalHint(s *site) string {
 		", ") + " and 127.0.0.1"
 }
 
-// UnfitCertificates says what is wrong with the certificates that others brought into a cluster, one sentence per problem.
+// UnfitCertificates validates the user-provided certificates of a cluster, and returns one sentence per problem.
 func UnfitCertificates(
 	t *regions.Topology, slots []regions.ReplicaID, cluster string, states []regions.ClusterState, now time.Time,
 ) []string {
@@ -89,8 +87,7 @@ func UnfitCertificates(
 	return out
 }
 
-// withoutUsed returns the states with nothing but the certificates that others brought: those that the replicas had before no
-// longer matter.
+// withoutUsed returns the states without the certificates that the replicas used before.
 func withoutUsed(states []regions.ClusterState) []regions.ClusterState {
 	out := slices.Clone(states)
 	for i, s := range out {
@@ -101,8 +98,7 @@ func withoutUsed(states []regions.ClusterState) []regions.ClusterState {
 	return out
 }
 
-// refuseNewIssuer refuses a change of the issuer until all replicas trust both authorities: the new issuer signs at once, and
-// nobody trusts its authority yet.
+// refuseNewIssuer refuses an issuer change until all replicas trust both CAs, because the new issuer signs immediately.
 func refuseNewIssuer(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		for _, o := range s.objects {
@@ -120,8 +116,8 @@ func refuseNewIssuer(pic *picture, d *draft) {
 	}
 }
 
-// refuseUnhanded refuses to remove tls.handOn while newer certificates wait to be handed on: without it cert-manager fills the
-// Secret that the pods mount at once, perhaps with certificates of an authority that nobody trusts yet.
+// refuseUnhanded refuses to remove tls.handOn while renewed certificates await distribution. Without that field, cert-manager writes the
+// mounted Secret directly, possibly with certificates from a CA that is not trusted yet.
 func refuseUnhanded(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if certificates.Newer(s.state.Certificates).IsZero() || !slices.ContainsFunc(s.objects, endsHandingOn) {
@@ -137,7 +133,7 @@ func refuseUnhanded(pic *picture, d *draft) {
 	}
 }
 
-// endsHandingOn reports whether cert-manager will fill the Secret that the pods mount from now on.
+// endsHandingOn reports whether the change makes cert-manager write directly to the Secret that the pods mount.
 func endsHandingOn(o regions.ObjectState) bool {
 	if !isCertificate(o.Ref) || o.Live == nil || o.After == nil {
 		return false

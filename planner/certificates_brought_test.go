@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// TestRefuseNewIssuer: an issuer may change once its authority is trusted in all clusters.
+// The issuer may change once all clusters trust its CA.
 func TestRefuseNewIssuer(t *testing.T) {
 	t.Parallel()
 	ca, err := certificates.NewCA("next", time.Now(), rand.Reader)
@@ -27,7 +27,7 @@ func TestRefuseNewIssuer(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		live, wanted  string
-		also, trusted string // what the topology says, and what the replicas know
+		also, trusted string // tls.alsoTrust, and the replicas' CA bundle
 		refused       bool
 	}{
 		"unchanged":                  {live: "ours", wanted: "ours"},
@@ -60,7 +60,7 @@ func TestRefuseNewIssuer(t *testing.T) {
 	}
 }
 
-// TestHandOnRemoved: tls.handOn cannot be removed while newer certificates wait, since nobody may trust their authority yet.
+// tls.handOn cannot be removed while renewed certificates await distribution, because their CA may not be trusted yet.
 func TestHandOnRemoved(t *testing.T) {
 	t.Parallel()
 	ca, err := certificates.NewCA("ours", time.Now(), rand.Reader)
@@ -90,7 +90,7 @@ func TestHandOnRemoved(t *testing.T) {
 	}
 }
 
-// TestBroughtAfterNone: certificates that replicas had before they went back to none do not rule out those of another authority.
+// Certificates left over from before TLS was disabled do not block certificates from another CA.
 func TestBroughtAfterNone(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{
@@ -135,7 +135,7 @@ func TestBroughtAfterNone(t *testing.T) {
 	}
 }
 
-// TestShortLivedAreNotHandedOn: people who hand certificates on need time for it. Certificates that were handed on before stay in use.
+// Manual distribution needs certificates with enough lifetime. Certificates that were already distributed stay in use.
 func TestShortLivedAreNotHandedOn(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -145,7 +145,7 @@ func TestShortLivedAreNotHandedOn(t *testing.T) {
 	facts, _ := profiles.Of("cockroachdb")
 	for _, test := range []struct {
 		handOn   string
-		days     int // that the authority has left
+		days     int // until the CA expires
 		handedOn bool
 		fit      bool
 	}{

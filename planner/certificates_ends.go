@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// noteAuthorityEnds notes authorities of others that end before the certificates that they issued: nobody renews such
-// certificates in time.
+// noteAuthorityEnds notes external CAs that expire before their certificates, which would therefore not be renewed in time.
 func noteAuthorityEnds(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if why := AuthorityEndsFirst(pic.Topology, s.name, pic.answers); why != "" {
@@ -22,8 +21,8 @@ func noteAuthorityEnds(pic *picture, d *draft) {
 	}
 }
 
-// RenewsItself warns if cert-manager renews an issuer's authority by itself: replicas would refuse one another from the next
-// certificates on. It is empty if no such issuer is known.
+// RenewsItself warns if cert-manager automatically renews an issuer's CA, after which the replicas would reject each other's new
+// certificates. It is empty if no such issuer is known.
 func RenewsItself(t *regions.Topology, states []regions.ClusterState) string {
 	for _, s := range states {
 		if certs := s.Certificates; certs != nil && certs.RenewsItself != "" && !regions.HandsOn(t) {
@@ -36,8 +35,7 @@ func RenewsItself(t *regions.Topology, states []regions.ClusterState) string {
 	return ""
 }
 
-// AuthorityEndsFirst says when the authority that issued a cluster's certificates ends, if it ends before they do, and what to
-// do. It is empty if that does not happen.
+// AuthorityEndsFirst warns if the CA of a cluster's certificates expires before they do. Otherwise it is empty.
 func AuthorityEndsFirst(t *regions.Topology, cluster string, all []regions.ClusterState) string {
 	offered := certificates.Offered(t, cluster, all)
 	if offered == nil {
@@ -51,7 +49,7 @@ func AuthorityEndsFirst(t *regions.Topology, cluster string, all []regions.Clust
 		"Before that date, %s", cluster, first.At.UTC().Format(time.DateOnly), regions.InLine(first.Authority), HowToRenew(t, cluster))
 }
 
-// HowToRenew says how to have the certificates of a cluster issued anew by an authority that lasts.
+// HowToRenew explains how to reissue a cluster's certificates from a longer-lived CA.
 func HowToRenew(t *regions.Topology, cluster string) string {
 	if !t.AsksCertManager() {
 		return "reissue the certificates from a longer-lived CA. Put both the old and the new CA in ca.crt, then run `quorate apply`"

@@ -11,11 +11,11 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// issuance is what a plan has to know about certificates that cert-manager issues.
+// issuance describes the progress of certificates that cert-manager issues.
 type issuance struct {
 	*picture
-	anew    bool // the plan changes what cert-manager is asked for, so earlier certificates say nothing about the next ones
-	awaited bool // cert-manager has yet to issue a certificate in some cluster, by an authority that perhaps nobody trusts yet
+	anew    bool // the plan changes a Certificate, so the existing certificates will be replaced
+	awaited bool // some cluster awaits a certificate, possibly from a CA that is not trusted yet
 }
 
 func issuanceOf(pic *picture) issuance {
@@ -36,24 +36,23 @@ func issuanceOf(pic *picture) issuance {
 	})}
 }
 
-// isCertificate reports whether an object is a Certificate of cert-manager.
+// isCertificate reports whether an object is a cert-manager Certificate.
 func isCertificate(ref regions.ObjectRef) bool {
 	return ref.Kind == "Certificate" && group(ref) == "cert-manager.io"
 }
 
-// handOn gives the replicas the certificates of cert-manager in the same order in which quorate replaces its own: first all
-// replicas trust the new authorities, then they get the certificates, and last they stop trusting former authorities.
+// handOn follows the order of a built-in CA rotation: all replicas trust the new CAs, then get the new certificates, and finally stop
+// trusting the old CAs.
 func (i issuance) handOn(d *draft) {
 	changed := i.steps(d, "/trust", "Add the issuer's CA to the trust bundle in %s", i.trustDue)
 	if i.restartsToTrust(changed) {
-		return // handOnLate does the rest
+		return // distributeCertificatesAfterRestart continues
 	}
 	i.handCertificates(d)
 	i.forgetFormer(d)
 }
 
-// handOnLate is for databases that read the authorities they trust only when they start: by now their replicas have been
-// restarted for it.
+// handOnLate completes the distribution for databases that load trusted CAs only at startup.
 func handOnLate(pic *picture, d *draft) {
 	if !regions.HandsOn(pic.Topology) || !pic.Profile.Certificates.TrustedAtStart {
 		return
@@ -63,13 +62,13 @@ func handOnLate(pic *picture, d *draft) {
 	}
 }
 
-// restartsToTrust reports whether some replicas have to restart before they trust the authorities of the new certificates.
+// restartsToTrust reports whether some replicas must restart to trust the CAs of the new certificates.
 func (i issuance) restartsToTrust(changed bool) bool {
 	return i.Profile.Certificates.TrustedAtStart && !NoneSecure(i.Topology, i.answers) &&
 		(changed || slices.ContainsFunc(i.answers, func(s regions.ClusterState) bool { return len(unread(i.Topology, s)) > 0 }))
 }
 
-// trustDue says why the replicas of a cluster have to read again which authorities they trust. It is empty if they need not.
+// trustDue returns why a cluster's replicas must reload their trust bundle, or "" if they need not.
 func (i issuance) trustDue(s *site) string {
 	switch {
 	case s.unproven():
@@ -83,8 +82,8 @@ func (i issuance) trustDue(s *site) string {
 	return ""
 }
 
-// forgetFormer has the replicas stop trusting former authorities once nobody has a certificate of them. The replicas of all
-// clusters trust the same authorities, so it looks at one cluster only.
+// forgetFormer removes CAs from the trust bundle once no replica has a certificate from them. All clusters have the same bundle, so it
+// checks only one.
 func (i issuance) forgetFormer(d *draft) {
 	first := slices.IndexFunc(i.sites, func(s *site) bool { return !s.away() })
 	if first < 0 || !i.awaited && !certificates.Forgets(i.Topology, i.sites[first].name, i.answers) {
@@ -95,7 +94,6 @@ func (i issuance) forgetFormer(d *draft) {
 	})
 }
 
-// handCertificates gives the replicas the certificates that cert-manager issued.
 func (i issuance) handCertificates(d *draft) {
 	i.steps(d, "", "Distribute the cert-manager certificates to the replicas in %s", func(s *site) string {
 		if i.awaited || certificates.IssuedAnew(i.Topology, s.name, i.answers) {
@@ -105,8 +103,8 @@ func (i issuance) handCertificates(d *draft) {
 	})
 }
 
-// steps adds one step for each cluster where it is due, and reports whether there are any. Steps with a suffix only change
-// which authorities the replicas trust.
+// steps adds a step for each cluster for which due returns a reason, and reports whether it added any. Steps with a suffix change only
+// the trust bundle.
 func (i issuance) steps(d *draft, suffix, summary string, due func(*site) string) bool {
 	var steps []Step
 	for _, s := range i.sites {
@@ -119,7 +117,7 @@ func (i issuance) steps(d *draft, suffix, summary string, due func(*site) string
 		}
 		step := certificatesStep(s, suffix, fmt.Sprintf(summary, s.name), why, 0)
 		step.Payload.Trust, step.Payload.AskedAnew = suffix != "", i.anew
-		if !putOffWhileSilent(i.picture, d, step) { // the silent cluster may not trust who issued them
+		if !putOffWhileSilent(i.picture, d, step) { // the unreachable cluster may not trust the issuer
 			steps = append(steps, step)
 		}
 	}
@@ -127,15 +125,14 @@ func (i issuance) steps(d *draft, suffix, summary string, due func(*site) string
 	return len(steps) > 0
 }
 
-// issuesAnew reports whether cert-manager issues a new certificate after a change of this field. When it renews certificates is
-// its own affair.
+// issuesAnew reports whether changing this field makes cert-manager issue a new certificate. A change of renewBefore does not.
 func issuesAnew(f FieldChange) bool {
 	path := fmt.Sprint(f.Path)
 	return strings.Contains(path, "spec") && !strings.Contains(path, "renewBefore")
 }
 
-// Distrust says which replicas would refuse the certificates that cert-manager issued for a cluster, one clause each. If there
-// are none, the certificates can be handed on.
+// Distrust returns one clause for each reason why replicas would reject the certificates that cert-manager issued for a cluster. The
+// certificates can be distributed once it is empty.
 func Distrust(t *regions.Topology, cluster string, states []regions.ClusterState, now time.Time) []string {
 	offered := certificates.Offered(t, cluster, states)
 	if offered == nil || NoneSecure(t, states) {
@@ -146,7 +143,7 @@ func Distrust(t *regions.Topology, cluster string, states []regions.ClusterState
 		if !Certified(t, s) || s.Certificates == nil {
 			continue
 		}
-		trusts := s.Record.Trust.Trusted // what a run saw them read
+		trusts := s.Record.Trust.Trusted // the bundle that a run verified as loaded
 		if trusts == "" {
 			trusts = s.Certificates.Trusted
 		}
@@ -167,8 +164,7 @@ func Distrust(t *regions.Topology, cluster string, states []regions.ClusterState
 	return out
 }
 
-// unread returns the replicas that have run since before the trusted authorities changed, if the database reads these only when
-// it starts.
+// unread returns the replicas that started before the trust bundle changed, if the database loads it only at startup.
 func unread(t *regions.Topology, state regions.ClusterState) []regions.ReplicaID {
 	if !certificates.TrustedAtStart(t) || state.Certificates == nil {
 		return nil
@@ -182,15 +178,15 @@ func unread(t *regions.Topology, state regions.ClusterState) []regions.ReplicaID
 		metadata, _ := template["metadata"].(map[string]any)
 		annotations, _ := metadata["annotations"].(map[string]any)
 		mark, _ := annotations[trustAnnotation].(string)
-		if read, _ := strconv.Atoi(mark); read < state.Certificates.Generation { // without a mark it has what it first got
+		if read, _ := strconv.Atoi(mark); read < state.Certificates.Generation { // no annotation means the first bundle
 			out = append(out, pod.ID)
 		}
 	}
 	return out
 }
 
-// shortLived says why certificates are too short-lived to be handed on by a person; empty: they last long enough. Certificates
-// that the replicas got from quorate do not count: the next ones may come from another issuer.
+// shortLived reports certificates that are too short-lived for manual distribution, or returns "". It ignores certificates that quorate
+// has already distributed, because the next ones may come from another issuer.
 func shortLived(t *regions.Topology, state regions.ClusterState, all []regions.ClusterState) string {
 	certs := state.Certificates
 	if !regions.HandsOn(t) || certs == nil || certs.HandedOn {

@@ -6,8 +6,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// StepsFor returns the IDs of the steps that make one of the plan's changes (WhatChanges). It returns none if the change is the work of
-// the plan as a whole, such as an installation.
+// StepsFor returns the IDs of the steps that make one of the plan's changes (see IntendedChanges). It returns none if the plan as a whole
+// makes the change, as in an installation.
 func StepsFor(p *Plan, change regions.Change) []string {
 	if change.Kind == regions.ChangeInstalled || change.Kind == regions.ChangeRemoved || change.Kind == regions.ChangeObjects {
 		return nil
@@ -46,7 +46,7 @@ func makesChange(s Step, c regions.Change) bool {
 	}
 }
 
-// changesReplicasOf is makesChange for changes to the replicas of one cluster.
+// changesReplicasOf handles changes to the replicas of one cluster.
 func changesReplicasOf(s Step, c regions.Change) bool {
 	t := s.Traits()
 	removes := t.Removes && slices.Contains(ClustersWith(s.Payload.Targets), c.Where)
@@ -61,7 +61,7 @@ func changesReplicasOf(s Step, c regions.Change) bool {
 	}
 }
 
-// makesLocalChange is makesChange for the other changes that name a region, a cluster or a replica.
+// makesLocalChange handles the other changes that name a region, a cluster or a replica.
 func makesLocalChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {

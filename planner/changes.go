@@ -9,16 +9,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What happens to an object.
+// The actions of an ObjectChange.
 const (
 	ActionCreate   = "create"
 	ActionUpdate   = "update"
 	ActionDelete   = "delete"
-	ActionTakeOver = "take-over" // the values stay, and the field manager changes
+	ActionTakeOver = "take-over" // only the field manager changes
 )
 
-// compareObjects lists what applying each cluster's overlay changes, and refuses what the API server or another field manager
-// would reject.
+// compareObjects diffs each cluster's overlay against the live objects, and refuses API server rejections and field manager conflicts.
 func compareObjects(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if pic.Offline {
@@ -52,7 +51,7 @@ func compareObjects(pic *picture, d *draft) {
 	judgeWarnings(pic, d)
 }
 
-// createAll is for plans made offline: every object counts as new.
+// createAll is used for offline plans.
 func createAll(d *draft, s *site) {
 	for _, object := range s.desired {
 		d.plan.Objects = append(d.plan.Objects, ObjectChange{
@@ -90,7 +89,7 @@ func (c ObjectChange) ChangesTemplate() bool {
 	})
 }
 
-// attribute notes for each changed field which other manager set its present value.
+// attribute records which other field manager set the current value of each changed field.
 func attribute(fields []FieldChange, conflicts []regions.FieldConflict) {
 	for i := range fields {
 		for _, same := range []func(a, b string) bool{samePath, sameOutline} {
@@ -103,15 +102,15 @@ func attribute(fields []FieldChange, conflicts []regions.FieldConflict) {
 	}
 }
 
-// samePath reports whether a manager's field is at the path of a changed field or above it. The field is in the notation of
-// structured-merge-diff, such as .spec.containers[name="db"].image.
+// samePath reports whether a manager's field is the changed field or one of its parents. The field is in structured-merge-diff notation,
+// such as .spec.containers[name="db"].image.
 func samePath(field, path string) bool {
 	field, path = plainPath(field), plainPath(path)
 	rest, found := strings.CutPrefix(path, field)
 	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
-// sameOutline is samePath without the items of lists: for some lists the two notations identify items in different ways.
+// sameOutline ignores list item keys, which differ between the two notations for some lists.
 func sameOutline(field, path string) bool {
 	items := regexp.MustCompile(`\[[^]]*\]`)
 	return samePath(items.ReplaceAllString(plainPath(field), ""), items.ReplaceAllString(plainPath(path), ""))

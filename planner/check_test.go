@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// checkPlan checks what is true of every plan.
 func checkPlan(f fataler, p *planner.Plan) {
 	f.Helper()
 	checkEncoding(f, p)
@@ -21,7 +20,6 @@ func checkPlan(f fataler, p *planner.Plan) {
 	}
 }
 
-// checkEncoding checks that Decode accepts what Encode writes, and that it is the same plan.
 func checkEncoding(f fataler, p *planner.Plan) {
 	f.Helper()
 	data := encoded(f, p)
@@ -43,7 +41,7 @@ func encoded(f fataler, p *planner.Plan) string {
 	return string(data)
 }
 
-// reachable returns the steps that each step needs, directly or through others.
+// reachable maps each step ID to the steps that it depends on, directly or indirectly.
 func reachable(p *planner.Plan) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	for _, s := range p.Steps {
@@ -58,8 +56,7 @@ func reachable(p *planner.Plan) map[string]map[string]bool {
 	return out
 }
 
-// checkLine checks that no two disruptive steps could ever run at once, and that every step that touches a replica comes after
-// all steps that write objects.
+// checkLine checks that disruptive steps never overlap, and that steps on replicas come after all steps that write objects.
 func checkLine(f fataler, p *planner.Plan, reach map[string]map[string]bool) {
 	f.Helper()
 	last := ""
@@ -70,7 +67,7 @@ func checkLine(f fataler, p *planner.Plan, reach map[string]map[string]bool) {
 		for _, before := range p.Steps {
 			writes := before.Kind == planner.KindNamespace || before.Kind == planner.KindApply || isHold(before)
 			if s.Kind == planner.KindCredentials && startsNameServer(before) {
-				continue // the Deployment finds its credentials in place
+				continue // the credentials must exist before the Deployment
 			}
 			if writes && !reach[s.ID][before.ID] {
 				f.Fatalf("step %s may run before %s", s.ID, before.ID)
@@ -86,13 +83,10 @@ func checkLine(f fataler, p *planner.Plan, reach map[string]map[string]bool) {
 	}
 }
 
-// startsNameServer reports whether a step creates the Deployment of a name server.
 func startsNameServer(s planner.Step) bool { return s.ID == s.Cluster+"/apply/authority" }
 
-// isHold reports whether a step holds a pool before a template is applied.
 func isHold(s planner.Step) bool { return s.ID == s.Cluster+"/hold/"+s.Payload.Pool }
 
-// checkPartitions checks that a partition that is lowered is raised again in the end.
 func checkPartitions(f fataler, p *planner.Plan) {
 	f.Helper()
 	lowered := map[regions.ReplicaID]string{}
@@ -107,7 +101,7 @@ func checkPartitions(f fataler, p *planner.Plan) {
 			lowered[pool] = s.ID
 		}
 	}
-	for _, h := range p.Held { // it stays between the updated replicas and the others
+	for _, h := range p.Held { // a deferred update leaves the partition low
 		maps.DeleteFunc(lowered, func(pool regions.ReplicaID, _ string) bool { return pool.Cluster == h.Cluster })
 	}
 	if len(lowered) > 0 {
@@ -115,7 +109,6 @@ func checkPartitions(f fataler, p *planner.Plan) {
 	}
 }
 
-// checkObjects checks that everything that changes is applied or deleted by a step of its cluster.
 func checkObjects(f fataler, p *planner.Plan) {
 	f.Helper()
 	for _, c := range p.Objects {

@@ -12,8 +12,8 @@ import (
 // literalName matches a value without unresolved variables or command substitutions.
 var literalName = regexp.MustCompile(`^[-._A-Za-z0-9]+$`)
 
-// WithClusterName returns a command for a replica's container. If the replica was started with a cluster name and the command has to
-// repeat it (kustomize.ClusterName), the flag is appended.
+// WithClusterName appends the cluster name flag to a command for a replica's container, if the replica was started with a cluster name
+// and the command must repeat it ([kustomize.ClusterName]).
 func WithClusterName(profile kustomize.Profile, state regions.ClusterState, id regions.ReplicaID, argv []string) []string {
 	how, pod := profile.Members.ClusterName, FindPod(state, id)
 	if pod == nil || !how.RequiredBy(argv) {

@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// reconcileAll plays the StatefulSet controllers of a cluster, or of all if none is named, until they have nothing left to do
-// (stateful_set_control.go of Kubernetes 1.37, maxUnavailable 1). A controller that rolls pods by itself, because someone left
-// its partition low, is slower than the plan's first steps.
+// reconcileAll simulates the StatefulSet controller of one cluster, or of all if cluster is empty, until it converges. It follows
+// stateful_set_control.go of Kubernetes 1.37 with maxUnavailable 1. A rollout caused by a partition that was left low is assumed to be
+// slower than the plan's first steps.
 func (e engine) reconcileAll(cluster string) {
 	for name, k := range e.clusters {
 		if cluster != "" && cluster != name {
@@ -32,10 +32,10 @@ func (e engine) reconcile(s *set) bool {
 			return true
 		}
 		if s.ordered && !p.up {
-			return false // OrderedReady goes no further
+			return false // OrderedReady waits for this pod
 		}
 	}
-	// Parallel deletes every unavailable pod of an old template first.
+	// With Parallel pod management, unavailable outdated pods are deleted first.
 	for _, unavailable := range []bool{true, false} {
 		for ordinal := s.replicas - 1; ordinal >= s.partition; ordinal-- {
 			p := s.pods[ordinal]
@@ -43,7 +43,7 @@ func (e engine) reconcile(s *set) bool {
 				continue
 			}
 			if p.up && slices.ContainsFunc(slices.Collect(maps.Values(s.pods)), func(o *pod) bool { return !o.up }) {
-				return false // the budget of one is spent
+				return false // maxUnavailable is reached
 			}
 			e.create(s, ordinal, p.born+1)
 			return true
@@ -52,7 +52,7 @@ func (e engine) reconcile(s *set) bool {
 	return false
 }
 
-// create creates a pod, replacing the former one if there was one. All images work except Z.
+// create creates or replaces a pod. Image Z cannot be pulled.
 func (e engine) create(s *set, ordinal, born int) {
 	image := s.image
 	if ordinal < s.partition {
@@ -66,7 +66,7 @@ func (e engine) create(s *set, ordinal, born int) {
 	s.claims = max(s.claims, ordinal+1)
 }
 
-// complete counts the update as done once every pod runs the template, even if there are no pods.
+// complete completes the update once all pods are ready on the new template, even if there are no pods.
 func (s *set) complete() {
 	for ordinal := range s.replicas {
 		if p := s.pods[ordinal]; p == nil || !p.up || p.image != s.image {
@@ -103,7 +103,7 @@ func (e engine) delete(id regions.ReplicaID) {
 	e.create(s, id.Ordinal, old.born+1)
 }
 
-// heal brings back what is down and can come back by itself; nil targets mean all.
+// heal makes the targets ready if they can recover without intervention. nil means all pods.
 func (e engine) heal(targets []regions.ReplicaID) {
 	for cluster, k := range e.clusters {
 		for pool, s := range k.sets {
@@ -121,7 +121,7 @@ func (e engine) heal(targets []regions.ReplicaID) {
 	}
 }
 
-// serving returns the replicas that are up, with their pods' numbers.
+// serving maps each ready replica to the incarnation of its pod.
 func (e engine) serving() map[regions.ReplicaID]int {
 	out := map[regions.ReplicaID]int{}
 	for cluster, k := range e.clusters {

@@ -8,17 +8,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DueCredentials are the credentials that the name server inside one cluster needs so that it can watch the others.
+// DueCredentials lists the changes to the tokens with which one cluster's DNS server watches the other clusters.
 type DueCredentials struct {
-	Cluster string   // the cluster whose name server gets them
-	Peers   []string // the clusters for which it gets tokens, in rollout order
-	Extra   []string // clusters outside the topology whose tokens it has and should forget, sorted
+	Cluster string   // the cluster whose DNS server gets the tokens
+	Peers   []string // the clusters to issue tokens for, in rollout order
+	Extra   []string // clusters outside the topology whose tokens are removed, sorted
 	Why     string
 }
 
-// CredentialsDue compares the credentials that the name servers inside the clusters have with those that they need: each one a
-// token for every other cluster, issued for the ServiceAccount that exists there now. The states are those of the clusters that
-// answered; the others are left out, and so is a cluster whose credentials we may not read. The result is in rollout order.
+// CredentialsDue returns the token changes that the in-cluster DNS servers need, in rollout order. Each server needs a token for every
+// other cluster, issued for that cluster's current ServiceAccount. Clusters that are not in states, or whose credentials may not be read,
+// are skipped.
 func CredentialsDue(t *regions.Topology, states []regions.ClusterState) []DueCredentials {
 	var out []DueCredentials
 	for _, c := range t.OrderedClusters() {
@@ -52,7 +52,7 @@ func stateOf(states []regions.ClusterState, cluster string) *regions.ClusterStat
 	return &states[i]
 }
 
-// credentialDue says why the credential for a cluster has to be issued. It is empty if it does not.
+// credentialDue returns why the receiver needs a new token for the peer, or "" if it does not.
 func credentialDue(receiver, peer regions.ClusterState) string {
 	credential := receiver.Authority.CredentialFor(peer.Cluster)
 	owner, account := credential.Account, ""
@@ -60,7 +60,7 @@ func credentialDue(receiver, peer regions.ClusterState) string {
 		account = peer.Authority.Account
 	}
 	if credential.Own != "" && peer.Authority != nil {
-		owner, account = credential.Own, credential.Own // if the accounts may not be listed, we assume that it still exists
+		owner, account = credential.Own, credential.Own // assume that it exists if accounts may not be listed
 		if peer.Authority.Accounts != nil {
 			account = peer.Authority.Accounts[receiver.Cluster]
 		}
@@ -85,7 +85,7 @@ func extraCredentials(server *regions.NameServerState) []string {
 	return out
 }
 
-// whyDue gives one reason if it is the same for all clusters, and otherwise each cluster with its reason.
+// whyDue returns the common reason, or each cluster with its own reason if they differ.
 func whyDue(peers, reasons []string) string {
 	if len(slices.Compact(slices.Sorted(slices.Values(reasons)))) == 1 {
 		return reasons[0]
@@ -97,7 +97,7 @@ func whyDue(peers, reasons []string) string {
 	return strings.Join(texts, "; ")
 }
 
-// Summary says in words which clusters the name server gets to watch and which it forgets.
+// Summary describes which tokens are added and removed.
 func (d DueCredentials) Summary() string {
 	var texts []string
 	if len(d.Peers) > 0 {

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A token for a cluster's own account is due once that account is gone, whatever happened to the shared one. If accounts may
-// not be listed, they are assumed to exist.
+// A token for a per-cluster ServiceAccount must be reissued once that account is deleted, regardless of the shared account. Accounts that
+// cannot be listed are assumed to exist.
 func TestCredentialsOfTheirOwnAccounts(t *testing.T) {
 	t.Parallel()
 	topology := inside(deployment(t, "cockroachdb", three, promised))

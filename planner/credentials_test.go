@@ -14,16 +14,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nameServer is what a cluster of the world has of the name server inside it.
+// nameServer is the state of a fake cluster's in-cluster DNS server.
 type nameServer struct {
 	account string            // UID of its ServiceAccount
-	exists  bool              // its Deployment
+	exists  bool              // whether its Deployment exists
 	unready int               // of its two replicas
 	tokens  map[string]string // cluster → UID of the ServiceAccount that the token is for
-	due     map[string]string // cluster → why
+	due     map[string]string // cluster → reason for reissuing
 }
 
-// apply creates what an object of the name server stands for.
 func (a *nameServer) apply(cluster string, ref regions.ObjectRef) {
 	switch {
 	case ref.Kind == "ServiceAccount" && a.account == "":
@@ -69,7 +68,7 @@ func (w *world) nameServerObjects(c regions.Cluster) []map[string]any {
 	return []map[string]any{account, deployment}
 }
 
-// giveCredentials plays a credentials step.
+// giveCredentials simulates a credentials step.
 func (e engine) giveCredentials(s planner.Step) {
 	e.Helper()
 	a := &e.clusters[s.Cluster].nameServer
@@ -88,7 +87,6 @@ func (e engine) giveCredentials(s planner.Step) {
 	a.tokens, a.due = tokens, nil
 }
 
-// inside adds a name server to every cluster.
 func inside(t *regions.Topology) *regions.Topology {
 	t.Spec.DNS.Publish = []regions.Publisher{{Serve: &regions.ServePublisher{
 		InCluster: &regions.InClusterServe{Image: "quorate:v1", Forwarder: "coredns:v1"},
@@ -96,7 +94,6 @@ func inside(t *regions.Topology) *regions.Topology {
 	return t
 }
 
-// addNameServer adds deployments with a name server inside their clusters.
 func addNameServer(t *testing.T, all map[string]func() *world) {
 	t.Helper()
 	usual := func() *regions.Topology { return inside(deployment(t, "cockroachdb", three, promised)) }
@@ -127,7 +124,6 @@ func addNameServer(t *testing.T, all map[string]func() *world) {
 	})
 }
 
-// TestNameServerGoesFirst: nothing that needs names runs before the name servers are up.
 func TestNameServerGoesFirst(t *testing.T) {
 	for name, make := range scenarios(t) {
 		if !strings.HasPrefix(name, "authority-") {
@@ -153,7 +149,6 @@ func TestNameServerGoesFirst(t *testing.T) {
 	}
 }
 
-// closure returns the steps that come before each step.
 func closure(p *planner.Plan) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	for _, s := range p.Steps {
@@ -168,7 +163,7 @@ func closure(p *planner.Plan) map[string]map[string]bool {
 	return out
 }
 
-// TestNameServerOfASilentCluster: what concerns the silent cluster is left out, with a note, and the rest is planned.
+// Steps that involve the unreachable cluster are omitted with a note, and the rest is planned.
 func TestNameServerOfASilentCluster(t *testing.T) {
 	w := newWorld(t, inside(deployment(t, "cockroachdb", three, promised)), "A")
 	w.clusters["euw1"].unreachable = "dial tcp: i/o timeout"
@@ -185,7 +180,7 @@ func TestNameServerOfASilentCluster(t *testing.T) {
 	golden.Assert(t, remarks(p), "notes-authority-silent.golden")
 }
 
-// TestCredentialsNotLooked: what may not be read is noted, and does not count as missing.
+// Credentials that cannot be read do not count as missing.
 func TestCredentialsNotLooked(t *testing.T) {
 	w := installed(t, inside(deployment(t, "cockroachdb", three, promised)))
 	k := w.clusters["use1"]
@@ -197,7 +192,6 @@ func TestCredentialsNotLooked(t *testing.T) {
 	golden.Assert(t, remarks(p), "notes-credentials-not-looked.golden")
 }
 
-// TestNameServerInsideStands: name servers inside the clusters are enough outside a sandbox too.
 func TestNameServerInsideStands(t *testing.T) {
 	w := newWorld(t, inside(deployment(t, "cockroachdb", three, promised)), "A")
 	for _, k := range w.clusters {
@@ -208,7 +202,6 @@ func TestNameServerInsideStands(t *testing.T) {
 	}
 }
 
-// TestCredentialsDue: each cluster is given exactly what it lacks, whatever it has.
 func TestCredentialsDue(t *testing.T) {
 	topology := inside(deployment(t, "cockroachdb", three+"; asia: as1*3", promised))
 	rapid.Check(t, func(r *rapid.T) {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SpaceAsks returns the question for the size of the members' data. It returns nil if the database has no limit for it, or no data.
+// SpaceAsks returns the query for the members' data sizes, or nil if the database has no data quota or no data.
 func SpaceAsks(in Input) *kustomize.Space {
 	if in.Profile.Hooks.Space == nil || !regions.HoldsData(in.Topology, in.states()) {
 		return nil
@@ -17,7 +17,7 @@ func SpaceAsks(in Input) *kustomize.Space {
 	return in.Commands().Hooks.Space
 }
 
-// FullText says that the database takes no writes for lack of space, and what to do.
+// FullText explains that the database rejects writes because its data quota is exhausted, and how to recover.
 func FullText(how kustomize.Space) string {
 	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s, or free space with the commands that `quorate status` prints. "+
 		"Then run `quorate apply` to disarm the alarm", how.WayOut.Alarm, how.WayOut.Field)
@@ -28,14 +28,14 @@ func (pic *picture) changesOnlyQuota(f FieldChange) bool {
 	return len(pic.quotaChanges()) > 0 && rest(f.Before) == rest(f.After)
 }
 
-// quotaChange is a change of the limit that at least one replica needs, in bytes.
+// quotaChange is a change of the data quota, in bytes, that at least one replica needs.
 type quotaChange struct{ from, to int64 }
 
 func (q quotaChange) raises() bool { return q.to > q.from }
 
 func (q quotaChange) lowers() bool { return q.to < q.from }
 
-// quotaChanges returns those of the plan, each once. Like upgrades, they are computed from what each replica runs.
+// quotaChanges returns the plan's distinct quota changes, based on the template that each replica runs.
 func (pic *picture) quotaChanges() []quotaChange {
 	var out []quotaChange
 	for _, p := range pic.pools() {
@@ -52,8 +52,8 @@ func (pic *picture) quotaChanges() []quotaChange {
 	return out
 }
 
-// currentQuota returns the quota with which a replica runs; 0 if unknown. If its template does not show it, the member may have
-// reported it. Otherwise the default is assumed, so that an explicit larger quota still counts as an increase.
+// currentQuota returns a replica's quota, or 0 if it is unknown. It tries the pod template, then the value that the member reported.
+// Otherwise it assumes the default, so that an explicit larger quota still counts as an increase.
 func (pic *picture) currentQuota(p *pool, ordinal int) int64 {
 	template := p.runs(ordinal)
 	if quota := configuredQuota(pic.Topology, pic.Profile, template); quota > 0 || template == nil {
@@ -74,13 +74,13 @@ func (pic *picture) hasQuotaAlarm() bool {
 	return slices.ContainsFunc(pic.Space, func(m answers.Space) bool { return m.Alarm })
 }
 
-// cramped is a member that has no room with the quota that it has after the plan.
+// cramped is a member that has too little free space under the quota that it has after the plan.
 type cramped struct {
 	answers.Space
-	planned bool // the quota is that of the desired template, and not that of a replica which the plan leaves alone
+	planned bool // the quota comes from the desired template, not from a replica that the plan skips
 }
 
-// CrampedText says of a member that it has no room.
+// CrampedText describes a member that has too little free space under its quota.
 func CrampedText(m answers.Space) string {
 	const mebibyte = 1 << 20
 	if m.Quota == 0 {
@@ -111,7 +111,7 @@ func (pic *picture) overQuotaMembers() []cramped {
 	return out
 }
 
-// checkQuota refuses to restart replicas for a limit with which the database could not write afterwards, in a rollback too.
+// checkQuota refuses a quota with which the database would reject writes, even in a rollback.
 func checkQuota(pic *picture, d *draft) {
 	how, changes := pic.Profile.Hooks.Space, pic.quotaChanges()
 	if how == nil {
@@ -137,8 +137,8 @@ func checkQuota(pic *picture, d *draft) {
 	}
 }
 
-// disarmEarly ends the alarm of a database that has room already, before a healthy replica is touched: somebody has made room, or a run
-// ended after it had raised the quota. If the database did not say, a run that has not ended well is reason enough to look again.
+// disarmEarly clears the alarm if the database already has free space, because the user freed some or an interrupted run raised the
+// quota. If the data sizes are unknown, an unfinished run is reason enough to add the step.
 func disarmEarly(pic *picture, d *draft) {
 	unknown := len(pic.Space) == 0 && pic.setsQuota() && pic.unverifiedRun() != ""
 	if pic.Profile.Hooks.Space != nil && (unknown || pic.hasQuotaAlarm() && len(pic.overQuotaMembers()) == 0) && !pic.raisesQuota() {
@@ -153,7 +153,8 @@ func (pic *picture) setsQuota() bool {
 	})
 }
 
-// disarmLate ends it once the last replica has a higher quota. Whether the database is full now does not matter: it may be by then.
+// disarmLate clears the alarm once the last replica has the higher quota. The step is added even without an alarm, because one may be
+// raised during the update.
 func disarmLate(pic *picture, d *draft) {
 	if pic.Profile.Hooks.Space == nil || !pic.raisesQuota() {
 		return
@@ -169,7 +170,7 @@ func disarmLate(pic *picture, d *draft) {
 	disarm(pic, d, "runs only if the alarm is active and every member is below its new data quota; earlier health checks ignore the alarm")
 }
 
-// disarm adds the step, and after it a check of the database that excuses nothing.
+// disarm adds the step, followed by a health check that no longer tolerates the alarm.
 func disarm(pic *picture, d *draft, why string) {
 	step := pic.disarmQuotaAlarmStep(why)
 	d.link(step)
@@ -184,7 +185,7 @@ func (pic *picture) disarmQuotaAlarmStep(why string) Step {
 	}
 }
 
-// mayBeFull lets the steps so far go on while the database is full.
+// mayBeFull lets all steps added so far proceed while the alarm is active.
 func mayBeFull(d *draft) {
 	for i := range d.plan.Steps {
 		d.plan.Steps[i].Payload.MayBeFull = true

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// quotaFlag matches the flag with the limit for the data in a list of arguments as fmt prints it. Its group is the number of bytes.
+// quotaFlag matches the data quota flag in an argument list as fmt prints it. It captures the number of bytes.
 func quotaFlag(profile kustomize.Profile) *regexp.Regexp {
 	return regexp.MustCompile(regexp.QuoteMeta(profile.Topology.DataQuota.Flag) + `[= ](\d+)`)
 }
@@ -49,7 +49,7 @@ func configuredQuota(t *regions.Topology, profile kustomize.Profile, template ma
 func quotaInContainer(profile kustomize.Profile, container map[string]any) (value string, found bool) {
 	rules := profile.Topology.DataQuota
 	if flags := quotaFlag(profile).FindAllStringSubmatch(fmt.Sprint(container["command"], container["args"]), -1); flags != nil {
-		return flags[len(flags)-1][1], true // the last one counts
+		return flags[len(flags)-1][1], true // the last flag wins
 	}
 	name := profile.Running.VariableFor(rules.Flag)
 	variables, _ := container["env"].([]any)
@@ -81,8 +81,8 @@ func WithConfiguredQuotas(
 	return out
 }
 
-// LivenessWindowSeconds returns the shortest time for which a replica may be unresponsive before its liveness probe restarts it; 0 if
-// none has such a probe. A TCP probe does not count, since a member keeps accepting connections while it is defragmented.
+// LivenessWindowSeconds returns the shortest time for which a replica may be unresponsive before its liveness probe restarts it, or 0 if
+// there is no such probe. TCP probes are ignored, because a member still accepts connections during defragmentation.
 func LivenessWindowSeconds(t *regions.Topology, profile kustomize.Profile, states []regions.ClusterState) int {
 	const defaultFailures, defaultPeriod = 3, 10
 	var windows []int

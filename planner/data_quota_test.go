@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// setQuota gives every container below a value the quota that its image's tag ends with, and then the same image.
+// setQuota replaces the "-quota-SIZE" image suffix of every container in value by --quota-backend-bytes.
 func setQuota(value any) {
 	switch v := value.(type) {
 	case []any:
@@ -30,7 +30,7 @@ func setQuota(value any) {
 	}
 }
 
-// quotaInput is an etcd that runs with a quota of 1Gi and is to get another one. Without a size, it has not said how much it holds.
+// quotaInput changes the quota of a running etcd from 1Gi to quota. An empty size means that the data size is unknown.
 func quotaInput(t *testing.T, quota, size string, alarm bool) planner.Input {
 	t.Helper()
 	const now = "v3.6.16-quota-1Gi"

@@ -8,14 +8,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// An API server keeps a deleted object until its finalizers are gone, and a dry run finds nothing to change in it. A plan that took it
-// for present would do nothing, and leave the cluster without it. So a look lasts until such an object has gone.
+// The API server keeps a deleted object until its finalizers are removed, and a dry run shows no change for it. A plan that treated the
+// object as present would do nothing and leave the cluster without it, so callers wait for the deletion to finish.
 
-// GoesWithin is how long an object that is being deleted is waited for.
+// GoesWithin is how long to wait for an object that is being deleted.
 const GoesWithin = 2 * time.Minute
 
-// Fleeting returns what has to pass before a plan is made, as parts of a sentence: then the clusters are looked at again. Other objects
-// than StatefulSets count only at first, since a finalizer that nobody removes must not hold up every command.
+// Fleeting returns the conditions, as clauses, to wait for before re-reading the clusters and planning. Objects other than StatefulSets
+// count only until DeletionTimeout, so that a stuck finalizer does not block every command.
 func Fleeting(in Input) []string {
 	var out []string
 	for _, seen := range in.present() {
@@ -32,7 +32,7 @@ func Fleeting(in Input) []string {
 	return out
 }
 
-// checkDeleted refuses a plan while a StatefulSet is neither there nor gone, and notes other objects that are being deleted.
+// checkDeleted refuses a plan while a StatefulSet is being deleted or was read inconsistently, and notes other terminating objects.
 func checkDeleted(pic *picture, d *draft, s *site) {
 	for _, o := range s.objects {
 		_, deleted := deletedAt(o)
@@ -56,7 +56,7 @@ func checkDeleted(pic *picture, d *draft, s *site) {
 	}
 }
 
-// MissingSet says of a StatefulSet that is not among a cluster's whether it "is being deleted" or "is gone".
+// MissingSet returns "is being deleted" or "is missing" for a StatefulSet that is not in the cluster's state.
 func MissingSet(state regions.ClusterState, name string) string {
 	if slices.Contains(state.Ending, name) {
 		return "is being deleted"
@@ -64,31 +64,28 @@ func MissingSet(state regions.ClusterState, name string) string {
 	return "is missing"
 }
 
-// missingSet begins a sentence about a StatefulSet that the site does not have.
 func (s *site) missingSet(name string) string {
 	return fmt.Sprintf("%s: StatefulSet %s %s", s.name, name, MissingSet(s.state, name))
 }
 
-// isPoolSet reports whether an object is the StatefulSet of one of a cluster's pools.
 func (in Input) isPoolSet(cluster string, ref regions.ObjectRef) bool {
 	c, _ := in.Topology.ClusterByName(cluster)
 	return ref.Is("StatefulSet") && (ref.Namespace == "" || ref.Namespace == c.Namespace) &&
 		slices.ContainsFunc(in.Topology.Pools(c), func(p regions.PoolSize) bool { return p.Name == ref.Name })
 }
 
-// deletedAt returns when somebody deleted an object that is still there.
 func deletedAt(o regions.ObjectState) (time.Time, bool) {
 	at, err := time.Parse(time.RFC3339, textAt(o.Live, "metadata.deletionTimestamp"))
 	return at, err == nil
 }
 
-// setEnds reports whether either of the two reads of a StatefulSet found it being deleted.
+// setEnds reports whether either of the two reads found the StatefulSet being deleted.
 func setEnds(state regions.ClusterState, o regions.ObjectState) bool {
 	_, deleted := deletedAt(o)
 	return deleted || slices.Contains(state.Ending, o.Ref.Name)
 }
 
-// setStraddled reports whether only one of the two reads found a StatefulSet. They are made side by side.
+// setStraddled reports whether only one of the two concurrent reads found the StatefulSet.
 func setStraddled(state regions.ClusterState, o regions.ObjectState) bool {
 	return (FindSet(state, o.Ref.Name) == nil) != (o.Live == nil)
 }

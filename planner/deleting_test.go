@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// An object that is being deleted is waited for. No plan is made around a StatefulSet that is neither there nor gone.
+// Planning waits for terminating objects, and is refused while a StatefulSet is terminating.
 func TestObjectsThatAreBeingDeleted(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 3, 0, 0, 0, time.UTC)
@@ -83,12 +83,12 @@ func deletedAt(object map[string]any, at time.Time) map[string]any {
 	return out
 }
 
-// No plan calls a StatefulSet gone that is still being deleted. The codes are those of one that is gone.
+// The refusal codes are those of a missing StatefulSet, but the messages differ.
 func TestASetThatEndsIsNotCalledGone(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		build func(planner.Input) *planner.Plan
-		pods  bool // they run on
+		pods  bool // whether its pods keep running
 		code  string
 	}{
 		"apply":              {planner.Build, true, "not-yet"},

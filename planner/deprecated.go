@@ -2,7 +2,7 @@ package planner
 
 import "quorate.dev/quorate/regions"
 
-// NoAuthority is the former name of NoNameServer.
+// NoAuthority is an alias of MissingDNSServerRefusal.
 //
-// Deprecated: use NoNameServer.
+// Deprecated: Use [MissingDNSServerRefusal].
 func NoAuthority(t *regions.Topology) (Refusal, bool) { return NoNameServer(t) }

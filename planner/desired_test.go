@@ -8,11 +8,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// deployment makes a valid topology from a short text: regions of clusters, such as
+// deployment builds a valid topology from a layout of regions and clusters, such as
 //
 //	us: use1*3 use2*3; eu: euw1=broker:3,controller:1
 //
-// Every cluster has zones a, b and c. extra are further lines of spec.
+// Every cluster has zones a, b and c. extra holds additional lines of the spec.
 func deployment(f fataler, profile, text string, extra ...string) *regions.Topology {
 	f.Helper()
 	var y strings.Builder
@@ -58,7 +58,6 @@ func clusterLine(text string) string {
 	return fmt.Sprintf("{name: %s, replicas: %s, zones: [%s-a, %s-b, %s-c]}", name, replicas, name, name, name)
 }
 
-// desired returns the objects of every overlay.
 func (w *world) desired() map[string][]map[string]any {
 	out := map[string][]map[string]any{}
 	for _, c := range w.topology.OrderedClusters() {
@@ -99,7 +98,7 @@ func object(version, kind, namespace, name string, spec map[string]any) map[stri
 	return out
 }
 
-// template returns the pod template that an image stands for, with the list of members if the database gets one.
+// template returns the pod template for an image, including the static member list if there is one.
 func (w *world) template(image string) map[string]any { return templateFor(image, w.memberList()) }
 
 func templateFor(image, list string) map[string]any {
@@ -111,7 +110,7 @@ func templateFor(image, list string) map[string]any {
 	return out
 }
 
-// memberList returns the argument that lists all members. It is empty for a database without one.
+// memberList returns the argument that lists all members, or "" if membership is not static.
 func (w *world) memberList() string {
 	if !w.topology.DeclaresMembers() {
 		return ""
@@ -124,7 +123,6 @@ func (w *world) memberList() string {
 	return w.profile.Members.ListedIn + strings.Join(members, ",")
 }
 
-// template returns the pod template that an image alone stands for.
 func template(image string) map[string]any {
 	return map[string]any{
 		"metadata": map[string]any{"labels": map[string]any{"app.kubernetes.io/name": "bank"}},

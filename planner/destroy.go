@@ -9,12 +9,12 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// BuildDestroy makes the plan that removes a deployment from its clusters: it ends the replicas, then deletes everything that
-// runs have created. The volumes, the record, the list of members and the certificates stay, so that an apply brings the same
-// database back, unless data is set: then they are deleted too, and so are the disks that replicas have given up.
+// BuildDestroy builds the plan that terminates all replicas and deletes every object that quorate created. The PVCs, the state ConfigMap,
+// the member list and the certificates are kept, so that an apply restores the same database. With deleteData they are deleted too,
+// including retained PVCs.
 func BuildDestroy(in Input, data bool) *Plan {
 	for _, region := range in.Topology.Spec.Regions {
-		in.Returns = append(in.Returns, region.Name) // what is left of an evacuated region is removed too
+		in.Returns = append(in.Returns, region.Name) // evacuated regions are included
 	}
 	pic := newPicture(in)
 	for _, s := range pic.sites {
@@ -37,8 +37,8 @@ func BuildDestroy(in Input, data bool) *Plan {
 	}})
 }
 
-// BeforeDestroy returns what a destroy has to wait for, as parts of a sentence: namespaces that are being deleted, as by a destroy that
-// was killed. It returns nothing if waiting does not help.
+// BeforeDestroy returns the conditions, as clauses, that a destroy must wait for: the deletion of terminating namespaces, for example
+// after an interrupted destroy. It returns nil if waiting does not help.
 func BeforeDestroy(in Input) []string {
 	p := BuildDestroy(in, true)
 	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 && len(p.Refusals) == 1 {
@@ -47,7 +47,7 @@ func BeforeDestroy(in Input) []string {
 	return nil
 }
 
-// makeRoomForLocks creates namespaces that somebody has deleted again, since the run needs a lock in every cluster.
+// makeRoomForLocks recreates deleted namespaces, because the run needs a Lease in every cluster.
 func (d *draft) makeRoomForLocks(pic *picture) {
 	if len(d.plan.Steps) == 0 {
 		return
@@ -67,8 +67,7 @@ func (d *draft) makeRoomForLocks(pic *picture) {
 	}
 }
 
-// refuseDestroy refuses if a cluster does not answer, since nobody can tell what is left there, and if a StatefulSet would
-// delete its volumes.
+// refuseDestroy refuses if a cluster is unavailable, or if deleting a StatefulSet would delete PVCs that should be kept.
 func refuseDestroy(pic *picture, d *draft, data bool) {
 	if away := pic.away(); len(away) > 0 {
 		d.refuse(Refusal{
@@ -102,8 +101,8 @@ func (pic *picture) destroyUnavailableHint(p *Plan) string {
 		"to a goal that the remaining clusters can meet. Then re-run the command"
 }
 
-// stopAll ends the replicas of all clusters at once: most databases cannot serve with only one of them left, which would wait
-// for the others in vain.
+// stopAll terminates the replicas in all clusters in parallel. Most databases cannot serve from one remaining cluster, whose replicas
+// would wait for the others in vain.
 func (d *draft) stopAll(pic *picture) {
 	for _, s := range pic.sites {
 		refs, replicas := s.toStop()
@@ -128,7 +127,7 @@ func (d *draft) stopAll(pic *picture) {
 	}
 }
 
-// toStop returns the site's StatefulSets, also those that are being deleted already, and all replicas that run or are asked for.
+// toStop returns the cluster's StatefulSets, including terminating ones, and all running or requested replicas.
 func (s *site) toStop() (sets []regions.ObjectRef, replicas []regions.ReplicaID) {
 	names := slices.Clone(s.state.Ending)
 	for _, set := range s.state.StatefulSets {
@@ -141,14 +140,14 @@ func (s *site) toStop() (sets []regions.ObjectRef, replicas []regions.ReplicaID)
 		sets = append(sets, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.cluster.Namespace, Name: name})
 	}
 	for _, pod := range s.state.Pods {
-		if !slices.Contains(replicas, pod.ID) { // its StatefulSet was deleted, by a person or by a run that was then killed
+		if !slices.Contains(replicas, pod.ID) { // orphaned by the user or by an interrupted run
 			replicas = append(replicas, pod.ID)
 		}
 	}
 	return sets, replicas
 }
 
-// removeAll deletes the other objects that runs have created beside the StatefulSets.
+// removeAll deletes the remaining objects that quorate created, except those that hold data.
 func (d *draft) removeAll(pic *picture) {
 	before := d.last
 	var removed []string
@@ -171,7 +170,7 @@ func (d *draft) removeAll(pic *picture) {
 	}
 }
 
-// nameServerLeftovers returns what the name server inside a cluster was given in addition to the overlay's objects.
+// nameServerLeftovers returns the in-cluster DNS server's credentials and RBAC objects, which are not part of the overlay.
 func nameServerLeftovers(deployment string, s *site) []regions.ObjectRef {
 	nameServer := s.state.Authority
 	if nameServer == nil {
@@ -197,7 +196,7 @@ func nameServerLeftovers(deployment string, s *site) []regions.ObjectRef {
 	return out
 }
 
-// eraseAll deletes the data, and the record last: while the record exists, the same command finds what is left.
+// eraseAll deletes the state ConfigMap last, so that an interrupted command can be re-run.
 func (d *draft) eraseAll(pic *picture) {
 	before := d.last
 	for _, s := range pic.sites {
@@ -220,14 +219,14 @@ func (d *draft) eraseAll(pic *picture) {
 		if s.hasCertificates() {
 			add("Secret", s.cluster.Namespace, regions.CertificatesName(d.plan.Deployment))
 			add("ConfigMap", s.cluster.Namespace, regions.CertificatesName(d.plan.Deployment))
-			for _, name := range certificates.FilledByOthers(pic.Topology) { // they outlive their Certificates, and contain keys
+			for _, name := range certificates.FilledByOthers(pic.Topology) { // they outlive their Certificates and contain keys
 				add("Secret", s.cluster.Namespace, name)
 			}
 		}
 		if list := s.state.MemberList; list != nil && list.ResourceVersion != "" {
 			add("ConfigMap", s.cluster.Namespace, regions.MemberListName(d.plan.Deployment))
 		}
-		if s.state.Record.Exists || len(former)+len(volumes) > 0 { // deleting those writes one
+		if s.state.Record.Exists || len(former)+len(volumes) > 0 { // deleting volumes creates a state ConfigMap
 			add("ConfigMap", s.cluster.Namespace, regions.RecordName(d.plan.Deployment))
 		}
 		if len(refs) == 0 {
@@ -243,13 +242,11 @@ func (d *draft) eraseAll(pic *picture) {
 	}
 }
 
-// hasCertificates reports whether the site may have certificates of the replicas.
 func (s *site) hasCertificates() bool {
 	c := s.state.Certificates
 	return c != nil && (s.state.Record.Exists || c.Trusted != "" || len(c.Chains) > 0)
 }
 
-// goes adds objects to the plan's changes, as deleted ones.
 func (d *draft) goes(s *site, refs []regions.ObjectRef) {
 	for _, ref := range refs {
 		d.plan.Objects = append(d.plan.Objects, ObjectChange{Cluster: s.name, Object: ref, Action: ActionDelete})

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// A destroy waits for a namespace that is being deleted, unless something else is in the way. It never sends people to an apply.
+// Destroy waits only if nothing else blocks it, and its hint never suggests an apply.
 func TestDestroyWhileANamespaceGoes(t *testing.T) {
 	t.Parallel()
 	in := installed(t, deployment(t, "cockroachdb", three, promised)).input()

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// deletableVolumes returns the retained PVs that `destroy --delete-data` deletes in a cluster, and names those that it cannot.
+// deletableVolumes returns the retained PVs that `destroy --delete-data` deletes in a cluster, and notes those that it cannot delete.
 func (d *draft) deletableVolumes(s *site) []regions.KeptDisk {
 	if slices.Contains(s.state.NotLooked, regions.NotLookedVolumeList) {
 		d.note(s.name + ": no permission to list PersistentVolumes. quorate finds a retained PV that has no PVC only if the state " +
@@ -29,7 +29,7 @@ func (d *draft) deletableVolumes(s *site) []regions.KeptDisk {
 	return out
 }
 
-// replicaVolume returns the PV of a replica's PVC, so that the erase step can verify that it is deleted; nothing if there is none.
+// replicaVolume returns the PV of a replica's PVC, if any, so that the step can verify its deletion.
 func (pic *picture) replicaVolume(s *site, claim regions.ClaimState) []Discard {
 	pools := pic.Topology.FormerPools(s.cluster)
 	for _, pool := range pic.Topology.Pools(s.cluster) {
@@ -43,8 +43,8 @@ func (pic *picture) replicaVolume(s *site, claim regions.ClaimState) []Discard {
 	return []Discard{{GivenUp: regions.GivenUp{Replica: id, Claim: claim.Name, UID: claim.UID, Volume: claim.Volume}, Left: true}}
 }
 
-// noteRemovedClusters names the retained PVs of removed clusters. The plan does not touch those clusters, and deletes the last record of
-// them.
+// noteRemovedClusters lists the retained PVs of removed clusters. The plan does not touch those clusters, and deletes the last reference
+// to them.
 func noteRemovedClusters(pic *picture, d *draft) {
 	agreed, disputed := regions.RemovedClustersOf(pic.answers)
 	for _, c := range slices.Concat(agreed, disputed) {

@@ -10,11 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// masked stands for a secret value in a field change.
+// masked replaces a secret value in a field change.
 const masked = "(secret)"
 
-// diffObjects lists the fields in which after differs from before, sorted by path. Values of Secrets are masked: the plan shows
-// that they change, but never what they are.
+// diffObjects lists the fields in which after differs from before, sorted by path. The values of Secrets are masked.
 func diffObjects(before, after map[string]any) []FieldChange {
 	var out []FieldChange
 	diffMaps("", before, regions.WithQuantitiesOf(after, before), &out)
@@ -30,8 +29,8 @@ func kindOf(object map[string]any) string {
 	return kind
 }
 
-// maskSecrets hides every value of a Secret except those that cannot contain one. Annotations are hidden too, since one of them
-// may carry the whole object (last-applied-configuration).
+// maskSecrets masks every field of a Secret that could hold a secret. That includes annotations, because last-applied-configuration
+// contains the whole object.
 func maskSecrets(changes []FieldChange) {
 	for i, c := range changes {
 		if strings.HasPrefix(c.Path, "metadata.labels") || c.Path == "type" || c.Path == "immutable" {
@@ -88,8 +87,8 @@ func diffValues(path string, before, after any, out *[]FieldChange) {
 	}
 }
 
-// diffLists compares lists of named items by name. It compares other lists by position if they have the same length, and as a
-// whole if not. A mere change of order counts as a change, since it matters for environment variables and init containers.
+// diffLists compares lists of named items by name. It compares other lists by position if their lengths match, and otherwise as a whole.
+// Reordering counts as a change, because order matters for environment variables and init containers.
 func diffLists(path string, before, after []any, out *[]FieldChange) {
 	b, bNamed := byName(before)
 	a, aNamed := byName(after)
@@ -131,7 +130,6 @@ func byName(list []any) (map[string]any, bool) {
 	return out, true
 }
 
-// names returns the names of a list of named items, in its order.
 func names(list []any) []any {
 	out := make([]any, len(list))
 	for i, item := range list {
@@ -141,8 +139,8 @@ func names(list []any) []any {
 	return out
 }
 
-// within returns the part of live that after has too: maps are reduced to the keys of after, and named items to the names of
-// after. Other lists stay as they are, unless both have the same length.
+// within returns the part of live that after also has: maps are reduced to the keys of after, recursively. Items of unnamed lists are
+// reduced only if both lists have the same length.
 func within(live, after any) any {
 	switch wanted := after.(type) {
 	case map[string]any:
@@ -163,8 +161,7 @@ func within(live, after any) any {
 	return live
 }
 
-// itemsWithin reduces the items that have a counterpart in wanted, and keeps the others as they are: an item that only the live
-// list has would be removed.
+// itemsWithin reduces the items that have a counterpart in wanted. It keeps the others, because the apply would remove them.
 func itemsWithin(live any, wanted []any) any {
 	have, ok := live.([]any)
 	if !ok {
@@ -187,7 +184,7 @@ func itemsWithin(live any, wanted []any) any {
 	return out
 }
 
-// String returns one line of a plan: the path, the values before and after, and who set the value before.
+// String returns one line of a plan: the path, the old and new values, and the manager that set the old value.
 func (c FieldChange) String() string {
 	by := ""
 	if c.By != "" {
@@ -204,7 +201,7 @@ func (c FieldChange) String() string {
 	return fmt.Sprintf("%s: %s → %s%s", path, before, after, by)
 }
 
-// valueText returns a value as part of a line; nil is shown as absent.
+// valueText formats a value for use within a line; nil becomes "absent".
 func valueText(v any) string {
 	if v == nil {
 		return "absent"
@@ -212,7 +209,7 @@ func valueText(v any) string {
 	return regions.InLine(plainText(v))
 }
 
-// valueTexts returns the texts of two values that differ, so that the difference shows.
+// valueTexts formats two different values so that the difference stays visible.
 func valueTexts(a, b any) (string, string) {
 	if a == nil || b == nil {
 		return valueText(a), valueText(b)

@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// parsed reads JSON into plain data, as the API machinery does.
 func parsed(t *testing.T, text string) map[string]any {
 	t.Helper()
 	out := map[string]any{}
@@ -76,7 +75,7 @@ func TestNumbers(t *testing.T) {
 	}
 }
 
-// TestSecrets: no value of a Secret gets into a plan, wherever it is in the object.
+// No Secret value appears in a plan, wherever it is in the object.
 func TestSecrets(t *testing.T) {
 	const value = "hunter2"
 	hidden := base64.StdEncoding.EncodeToString([]byte(value))
@@ -112,8 +111,7 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-// TestClientSide: without a dry run only the fields of the overlay are compared, since everything else may be a default of the
-// API server.
+// Without a dry run only the overlay's fields are compared, because any other field may be an API server default.
 func TestClientSide(t *testing.T) {
 	live := parsed(t, `{"kind": "StatefulSet", "spec": {"revisionHistoryLimit": 10, "template": {"spec": {"dnsPolicy": "ClusterFirst",
 		"containers": [{"name": "db", "image": "db:A", "terminationMessagePath": "/dev/termination-log"}], "tolerations": [{"key": "a", "effect": ""}]}}}}`)

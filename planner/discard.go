@@ -9,15 +9,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Discard is a disk that a step deletes, under the name that its claim has now.
+// Discard is a volume that a step deletes, under the current name of its PVC.
 type Discard struct {
 	regions.GivenUp
-	// Left: its claim has a replica's name, and is deleted also without rights on volumes.
+	// Left is set if the PVC still has a replica's name. It is then deleted even without permissions on PVs.
 	Left bool `json:"left,omitempty"`
 }
 
-// BuildDiscard makes the plan that deletes disks that replicas have given up, and never one that a replica has. Each is named by its claim,
-// or as <cluster>/<claim>.
+// BuildDiscard builds the plan that deletes retained PVCs, and never one that a replica uses. Each name is <pvc> or <cluster>/<pvc>.
 func BuildDiscard(in Input, names []string) *Plan {
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
 		d.plan.Discards = true
@@ -31,7 +30,7 @@ func BuildDiscard(in Input, names []string) *Plan {
 		}
 		goesOn := slices.ContainsFunc(disks, pic.discarding)
 		for _, name := range unknown {
-			if goesOn { // a run that is killed as it ends has forgotten some of its disks, and not yet the others
+			if goesOn { // a run that was killed near its end has already unlisted some of its PVCs
 				d.note("retained PVC " + regions.InLine(name) + " was not found; it may already be deleted")
 				continue
 			}
@@ -47,7 +46,7 @@ func BuildDiscard(in Input, names []string) *Plan {
 	}})
 }
 
-// disksCalled returns the disks that a name stands for, or refuses the plan. It returns false if nothing is known of that name.
+// disksCalled returns the retained PVCs that a name matches, or refuses the plan. It returns false if the name is unknown.
 func (d *draft) disksCalled(pic *picture, name string) (found []regions.KeptDisk, known bool) {
 	cluster, claim, placed := strings.Cut(name, "/")
 	if !placed {
@@ -88,7 +87,6 @@ func (d *draft) disksCalled(pic *picture, name string) (found []regions.KeptDisk
 	return found, len(found)+len(used) > 0
 }
 
-// refuseUnseenDisk refuses a name that may stand for a disk of a cluster that the plan leaves alone.
 func (d *draft) refuseUnseenDisk(s *site, name string, placed bool) {
 	hint := d.plan.comeBack()
 	if !placed {
@@ -100,7 +98,7 @@ func (d *draft) refuseUnseenDisk(s *site, name string, placed bool) {
 	})
 }
 
-// discarding reports whether an earlier run began to delete the disk.
+// discarding reports whether an earlier run started to delete the volume.
 func (pic *picture) discarding(disk regions.KeptDisk) bool {
 	return slices.ContainsFunc(pic.states(), func(s regions.ClusterState) bool {
 		return s.Cluster == disk.Replica.Cluster &&
@@ -108,7 +106,7 @@ func (pic *picture) discarding(disk regions.KeptDisk) bool {
 	})
 }
 
-// discard adds the step that deletes disks, lists their claims among the plan's changes, and returns the step's ID.
+// discard adds the deletion step, lists the PVCs among the plan's changes, and returns the step's ID.
 func (d *draft) discard(pic *picture, id string, disks []regions.KeptDisk, needs ...string) string {
 	step := Step{ID: id, Kind: KindDiscard, Why: "each PV is reclaimed according to its original reclaim policy"}
 	var places []*site
@@ -138,7 +136,7 @@ func (d *draft) discard(pic *picture, id string, disks []regions.KeptDisk, needs
 	return d.add(step, needs...)
 }
 
-// whoseText says whose a disk was, since when it is not, and how large it is, as far as that is known.
+// whoseText gives the previous replica, the retention time and the size, as far as they are known.
 func whoseText(disk regions.KeptDisk) string {
 	text := "previously used by " + regions.InLine(disk.Replica.String())
 	if !disk.Since.IsZero() {
@@ -150,8 +148,8 @@ func whoseText(disk regions.KeptDisk) string {
 	return text
 }
 
-// TouchesDisks reports whether the plan deletes claims of a cluster that replicas give up or have given up, and whether it also changes
-// their volumes.
+// TouchesDisks reports whether the plan deletes PVCs in a cluster, to retain their PVs or to discard retained ones, and whether it also
+// modifies PVs.
 func (p *Plan) TouchesDisks(state regions.ClusterState) (claims, volumes bool) {
 	for _, s := range p.Steps {
 		for _, disk := range s.Payload.Discards {

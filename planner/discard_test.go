@@ -12,20 +12,19 @@ import (
 
 const keptName = "kept-data-bank-3-vold"
 
-// givenUpIn returns a disk of replica bank-N.
 func givenUpIn(cluster, claim string, ordinal int) regions.GivenUp {
 	return regions.GivenUp{
 		Replica: regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}, Claim: claim, UID: cluster + claim, Volume: "pv",
 	}
 }
 
-// keepsDisk gives a cluster a disk that is kept, or left.
+// keepsDisk adds a retained PVC to a cluster. With leftInPlace, the PVC has kept its original name.
 func keepsDisk(w *world, cluster, claim string, left bool) {
 	disk, state := givenUpIn(cluster, claim, 3), &w.clusters[cluster].state
 	state.Kept = append(state.Kept, regions.KeptDisk{Claim: claim, UID: disk.UID, Replica: disk.Replica, Volume: disk.Volume, Left: left})
 }
 
-// discardsOf lists the disks that a plan deletes, and else the codes of its refusals.
+// discardsOf lists a plan's refusal codes, followed by the PVCs that it deletes.
 func discardsOf(p *planner.Plan) (out []string) {
 	for _, r := range p.Refusals {
 		out = append(out, r.Code)
@@ -75,7 +74,7 @@ func TestBuildDiscard(t *testing.T) {
 	}
 }
 
-// With the data go the disks that were given up and the list of members, and the record last. Without it all of them stay.
+// With --delete-data, destroy deletes retained PVCs, the member list and finally the state ConfigMap. Otherwise it keeps them.
 func TestDestroyOfFormerDisks(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -103,7 +102,7 @@ func TestDestroyOfFormerDisks(t *testing.T) {
 	}
 }
 
-// A step that gives up a disk needs rights on volumes only if there is a volume.
+// A step that retains a PVC needs PV permissions only if the PVC is bound.
 func TestTouchesDisks(t *testing.T) {
 	t.Parallel()
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 3}

@@ -8,11 +8,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// codeDiskGoes is the code of the refusal if a plan would end a replica whose disk goes with its pod.
+// codeDiskGoes is the refusal code for terminating a pod whose PVC is terminating or lost.
 const codeDiskGoes = "disk-goes"
 
-// DiskGoes says why a replica would not find its disk again if its pod ended now. It is empty if the disk would stay. Plans and
-// runs ask this before they take a replica down.
+// DiskGoes explains why a replica would lose its volume if its pod terminated now, or returns "". Both the planner and the engine check
+// it before taking a replica down.
 func DiskGoes(state regions.ClusterState, id regions.ReplicaID) string {
 	claims := regions.GoingClaims(state, id)
 	switch {
@@ -24,7 +24,7 @@ func DiskGoes(state regions.ClusterState, id regions.ReplicaID) string {
 	return fmt.Sprintf("%s: the PV bound to PVC %s is lost, so no new pod can start with this PVC", id, claims[0].Name)
 }
 
-// atRisk returns the replicas of a cluster that would lose their disks with their pods. The one to let go first comes last.
+// atRisk returns the replicas that would lose their volumes with their pods. The replica to handle first comes last.
 func (s *site) atRisk() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, pod := range s.state.Pods {
@@ -35,7 +35,6 @@ func (s *site) atRisk() []regions.ReplicaID {
 	return out
 }
 
-// atRisk returns the replicas at risk in all clusters.
 func (pic *picture) atRisk() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range pic.sites {
@@ -44,7 +43,7 @@ func (pic *picture) atRisk() []regions.ReplicaID {
 	return out
 }
 
-// putOffForDisk puts off an update if the disk of a replica that it restarts would go with the pod, and reports whether it did.
+// putOffForDisk defers a step that restarts a replica whose volume is at risk, and reports whether it did.
 func (d *draft) putOffForDisk(p *pool, step Step) bool {
 	for _, id := range step.Disrupts {
 		if reason := DiskGoes(p.site.state, id); reason != "" {
@@ -55,9 +54,8 @@ func (d *draft) putOffForDisk(p *pool, step Step) bool {
 	return false
 }
 
-// mayRepair returns the replicas that can be replaced without a person's consent. If one replica of a pool has to wait, all of
-// them do, since their controller replaces them from the highest number down. While any replica waits, it is down, and no
-// healthy one may be touched: so all updates wait too.
+// mayRepair returns the stuck replicas that can be repaired without the user's consent. One blocked replica blocks its whole pool,
+// because the controller replaces pods from the highest ordinal down. A blocked replica is down, so all updates are deferred too.
 func (d *draft) mayRepair(due outdated) []stuckReplica {
 	waits := map[*pool]bool{}
 	for _, r := range due.stuck {
@@ -70,7 +68,7 @@ func (d *draft) mayRepair(due outdated) []stuckReplica {
 			continue
 		}
 		d.waits[r.id()] = true
-		if !r.inPlace { // otherwise it is among the updates
+		if !r.inPlace { // otherwise it is deferred with the updates
 			d.putOff(updateStep(r.replica, ""), waitsForDisk)
 		}
 	}
@@ -84,16 +82,15 @@ func (d *draft) mayRepair(due outdated) []stuckReplica {
 
 const waitsForDisk = "a replica is down, and its PVC is terminating or lost. quorate does not repair such a replica automatically"
 
-// atRisk reports whether a replica of the pool would lose its disk with its pod.
 func (p *pool) atRisk() bool {
 	return slices.ContainsFunc(p.site.atRisk(), func(id regions.ReplicaID) bool { return id.Pool == p.name })
 }
 
-// keepDisks refuses a plan that takes down a replica whose disk would go with its pod, and notes all other replicas at risk. It
-// looks at the finished steps, so the rule applies to every operation, whichever wrote them.
+// keepDisks refuses a plan that takes down a replica whose volume is at risk, and notes all other such replicas. It checks the finished
+// steps, so the rule covers every operation.
 func keepDisks(pic *picture, d *draft) {
 	taken := pic.clustersLosingVolumes(d.plan)
-	away := d.plan.Has(func(t Traits) bool { return t.Calm }) // such a step takes many replicas down, and needs all to be healthy
+	away := d.plan.Has(func(t Traits) bool { return t.Calm }) // such a step takes many replicas down, and needs all of them healthy
 	for _, s := range pic.sites {
 		ids := slices.DeleteFunc(s.atRisk(), func(id regions.ReplicaID) bool {
 			// An unfinished replacement has deleted this PVC, and the plan names the command that finishes it.
@@ -127,19 +124,17 @@ func (pic *picture) clustersLosingVolumes(plan *Plan) map[string]bool {
 	return clusters
 }
 
-// givesUp reports whether the plan itself gives up the disk of a replica, and keeps it.
+// givesUp reports whether the plan itself replaces or removes the replica, and retains its volume.
 func (p *Plan) givesUp(id regions.ReplicaID) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return (s.Payload.Replaces || s.Traits().Removes) && slices.Contains(s.Payload.Targets, id)
 	})
 }
 
-// diskGoes reports whether a replica would lose its disk with its pod.
 func (pic *picture) diskGoes(id regions.ReplicaID) bool {
 	return slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool { return s.Cluster == id.Cluster && DiskGoes(s, id) != "" })
 }
 
-// goingText names the replicas of a cluster that would lose their disks, with the claims.
 func (s *site) goingText(ids []regions.ReplicaID) string {
 	var going, lost []string
 	for _, id := range ids {
@@ -168,7 +163,7 @@ func (pic *picture) volumeAtRiskHint(s *site, ids []regions.ReplicaID) string {
 	if volumes := s.volumesToKeep(ids); len(volumes) > 0 {
 		steps = append(steps, "retain the PVs, so that their data survives the deletion of the PVCs: `"+retainCommand(s, volumes)+"`")
 	}
-	next := ids[len(ids)-1] // updates go from the highest number down
+	next := ids[len(ids)-1] // updates start at the highest ordinal
 	if pic.Topology.DeclaresMembers() {
 		return strings.Join(append(steps, fmt.Sprintf("set %s in the topology, and run `quorate replace %s` to add the replica as a new "+
 			"member. Existing %s members cannot rejoin with an empty volume", dynamicLine, next, pic.Profile.Name)), ". Then ")
@@ -185,7 +180,7 @@ func (pic *picture) volumeAtRiskHint(s *site, ids []regions.ReplicaID) string {
 	return strings.Join(steps, ". Then ")
 }
 
-// volumesToKeep returns the volumes that would be deleted with the claims of these replicas, as far as is known.
+// volumesToKeep returns the PVs that may be deleted with the terminating PVCs of these replicas.
 func (s *site) volumesToKeep(ids []regions.ReplicaID) []string {
 	var out []string
 	for _, id := range ids {
@@ -207,7 +202,7 @@ func deleteClaimCommand(s *site, claim string) string {
 	return fmt.Sprintf("kubectl --context %s -n %s delete pvc %s --wait=false", ShellWord(s.cluster.Context), s.cluster.Namespace, claim)
 }
 
-// lostClaim returns a claim of the replica whose volume is lost and that nobody has deleted yet.
+// lostClaim returns a PVC of the replica whose PV is lost and that has not been deleted yet, or "".
 func lostClaim(state regions.ClusterState, id regions.ReplicaID) string {
 	for _, c := range regions.GoingClaims(state, id) {
 		if !c.Terminating {
@@ -229,8 +224,8 @@ func losesVolume(c regions.ClaimState) bool {
 	return c.Terminating && !c.Lost() && !c.Kept() && c.Volume != ""
 }
 
-// refuseDestroyedDisks refuses a destroy that should keep the data, if it would terminate pods whose volumes are deleted with them, or
-// interrupt a scale-down or a replacement. Neither can be finished without a quorum, so they do not block it then.
+// refuseDestroyedDisks refuses a destroy that should keep the data if it would terminate pods whose volumes are at risk, or interrupt a
+// scale-down or a replacement. Those cannot finish without a quorum, so they then do not block the destroy.
 func refuseDestroyedDisks(pic *picture, d *draft) {
 	moves := slices.DeleteFunc(regions.Moving(pic.answers...), func(m regions.Move) bool { return m.Kind == regions.MoveJoins })
 	if len(moves) > 0 && d.serves() {

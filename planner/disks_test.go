@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withClaims returns the input of a plan after somebody has changed the volume claims of a cluster.
 func withClaims(w *world, cluster string, edit func(*regions.ClaimState)) planner.Input {
 	in := w.input()
 	for i := range in.Observed {
@@ -25,7 +24,7 @@ func withClaims(w *world, cluster string, edit func(*regions.ClaimState)) planne
 	return in
 }
 
-// deleted changes a claim as if somebody had deleted it while its pod runs.
+// deleted simulates deleting a PVC while its pod is running.
 func deleted(c *regions.ClaimState) {
 	c.Terminating, c.Volume, c.Reclaim = true, "pv-"+c.Name, "Delete"
 }
@@ -45,7 +44,7 @@ func only(ordinal int, edit func(*regions.ClaimState)) func(*regions.ClaimState)
 	}
 }
 
-// No plan takes down a replica whose disk would go with its pod, whatever the plan is about. A plan that takes down none of them says so.
+// No plan of any kind takes down a replica whose volume would be deleted with its pod. Every plan lists such replicas.
 func TestDisksThatGoWithTheirPods(t *testing.T) {
 	t.Parallel()
 	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
@@ -73,7 +72,7 @@ func TestDisksThatGoWithTheirPods(t *testing.T) {
 		build   func(planner.Input) *planner.Plan
 		want    []string
 		risks   int
-		waiting string // updates that are put off
+		waiting string // replicas whose update is deferred
 	}{
 		"nothing changes":              {usual(), deleted, build, nil, 3, ""},
 		"an update":                    {usual().change(to("B")), deleted, build, nil, 3, "use1/bank-2 use1/bank-1 use1/bank-0"},
@@ -129,7 +128,7 @@ func TestDisksThatGoWithTheirPods(t *testing.T) {
 	}
 }
 
-// The first replica that is updated is the canary, even if the updates before it were put off.
+// This holds even if the updates of earlier replicas are deferred.
 func TestCanaryIsWhoIsUpdatedFirst(t *testing.T) {
 	t.Parallel()
 	p := planner.Build(withClaims(installed(t, deployment(t, "cockroachdb", three, promised)).change(to("B")), "use1", deleted))
@@ -144,7 +143,7 @@ func TestCanaryIsWhoIsUpdatedFirst(t *testing.T) {
 	}
 }
 
-// With a person's consent one replica may lose its disk, if the volume is kept and the others can do without it. Nothing else changes.
+// --discard-volume lets one replica lose its volume if the PV is retained and the database tolerates it. The plan changes nothing else.
 func TestLoseDisk(t *testing.T) {
 	t.Parallel()
 	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
@@ -210,7 +209,7 @@ func TestLoseDisk(t *testing.T) {
 	}
 }
 
-// A saved plan contains that consent, and can continue after a crash at any point.
+// A saved plan includes --discard-volume, and can resume after a crash at any point.
 func TestSavedLoseDisk(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -239,8 +238,7 @@ func TestSavedLoseDisk(t *testing.T) {
 	}
 }
 
-// A cluster whose namespace is being deleted is left alone. The others are changed as far as the promise allows without it, and
-// its replicas are brought back once the namespace is gone.
+// The other clusters are changed as far as the survival goal allows. The replicas are recreated once the namespace is deleted.
 func TestNamespaceBeingDeleted(t *testing.T) {
 	t.Parallel()
 	leaving := func(names ...string) func(*world) {

@@ -8,25 +8,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// draft is a plan while it is being written. Steps that touch replicas form one line, each after the one before, so that no two
-// of them can overlap.
+// draft accumulates a plan. Steps that affect replicas form a single chain, so that they never overlap.
 type draft struct {
 	plan    *Plan
-	members regions.Membership // including who is down at this point of the plan
-	// last has the steps that the next step of the line waits for.
+	members regions.Membership // includes which replicas are down at this point of the plan
+	// last has the steps that the next step in the chain depends on.
 	last []string
-	// applied has, for each cluster, the last of its steps that write objects.
+	// applied has, for each cluster, the last step that applies objects.
 	applied map[string]string
-	rebuilt []string       // the steps that record which clusters were rebuilt
-	lowered map[*pool]bool // a step lowers the partition, so another one has to raise it again
-	held    map[*pool]bool // a step raises the partition for good
-	// waits has the replicas that are down and may be repaired only with a person's consent, since their disks would go.
+	rebuilt []string       // the steps that record rebuilt clusters
+	lowered map[*pool]bool // a step lowers the partition, so a later one must pin it again
+	held    map[*pool]bool // the partition needs no further pinning step
+	// waits has the replicas that are down and that only the user may repair, because their volumes would be lost.
 	waits map[regions.ReplicaID]bool
-	// grows: the plan adds replicas, which comes after its updates.
+	// grows is set if the plan adds replicas, which happens after its updates.
 	grows bool
-	// listed has the step that closes the list of members of a site.
+	// listed has the step that closes each cluster's member list.
 	listed map[*site]string
-	// first has the steps that come before all others, and behind those that are known to wait for them.
+	// first has the steps that all later steps depend on. afterBarrier has the steps that are known to depend on them.
 	first  []string
 	behind map[string]bool
 }
@@ -52,7 +51,7 @@ func (d *draft) refuse(r Refusal) { d.plan.Refusals = append(d.plan.Refusals, r)
 
 func (d *draft) note(text string) { d.plan.Notes = append(d.plan.Notes, text) }
 
-// add appends a step that needs the given steps, and returns its ID. Empty needs are left out.
+// add appends a step with the given dependencies, ignoring empty ones, and returns its ID.
 func (d *draft) add(s Step, needs ...string) string {
 	if len(d.first) > 0 && !s.Traits().First {
 		if !slices.ContainsFunc(needs, func(need string) bool { return d.behind[need] }) {
@@ -70,15 +69,15 @@ func (d *draft) add(s Step, needs ...string) string {
 	return s.ID
 }
 
-// beforeAll ends the line: all steps that are added from now on wait for it, and a new line begins once the clusters have their objects.
+// beforeAll makes all later steps depend on the current chain. A new chain starts once all clusters have their objects.
 func (d *draft) beforeAll() {
 	if len(d.last) > 0 {
 		d.first, d.last, d.behind = d.last, nil, map[string]bool{}
 	}
 }
 
-// before returns the steps that the next step of the line needs. The line begins once every cluster has its objects, so that a
-// conflict anywhere stops the run while nothing is down yet.
+// before returns the dependencies of the next step in the chain. The chain starts once every cluster has its objects, so that a conflict
+// in any cluster stops the run before a replica goes down.
 func (d *draft) before() []string {
 	if len(d.last) == 0 {
 		return d.allApplied()
@@ -89,11 +88,11 @@ func (d *draft) before() []string {
 // allApplied returns the steps after which every cluster has its objects.
 func (d *draft) allApplied() []string { return slices.Sorted(maps.Values(d.applied)) }
 
-// link appends a step to the line.
+// link appends a step to the chain.
 func (d *draft) link(s Step) { d.last = []string{d.add(s, d.before()...)} }
 
-// disrupt appends a step that takes replicas down to the line, with what may fail meanwhile. If the step would break the
-// promise, disrupt refuses the plan; while a cluster is silent, it leaves the step out instead.
+// disrupt appends a step that takes replicas down. If the step violates the survival goal, the plan is refused; while a cluster is
+// unavailable, the step is deferred instead.
 func (d *draft) disrupt(s Step) {
 	s = d.exposed(s)
 	if d.keepsPromise(s) {
@@ -103,25 +102,24 @@ func (d *draft) disrupt(s Step) {
 
 func (d *draft) takeDown(s Step) {
 	d.link(s)
-	d.recovered(s.Disrupts...) // the replica is back when the step ends
+	d.recovered(s.Disrupts...) // the replicas are ready again when the step finishes
 }
 
-// exposed returns the step with what may fail while its replicas are down.
+// exposed returns the step with the fault tolerance that remains while its replicas are down.
 func (d *draft) exposed(s Step) Step {
 	exposure := d.members.Exposure(s.Disrupts...)
 	s.Exposure = &exposure
 	return s
 }
 
-// recovered notes that these replicas are up from here on.
+// recovered counts these replicas as ready from this point of the plan on.
 func (d *draft) recovered(ids ...regions.ReplicaID) {
 	for _, id := range ids {
 		delete(d.members.Down, id)
 	}
 }
 
-// exposureBetween returns what may fail while no step takes a replica down. It returns nil while nothing is promised yet, or if
-// it is not known how the database survives.
+// exposureBetween returns nil if the survival goal does not apply yet, or if the database's quorum model is unknown.
 func (d *draft) exposureBetween() *regions.Exposure {
 	if !d.plan.Promise.InForce || d.members.Layout.Model == regions.ModelNone {
 		return nil

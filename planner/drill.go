@@ -8,51 +8,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Fault is the way in which replicas fail in a drill.
+// Fault is the failure that a drill injects.
 type Fault string
 
-// The faults. No pod is deleted with a grace period of 0, which could leave two pods of the same name running.
+// The faults. No pod is deleted with a grace period of 0, which could leave two pods with the same name running.
 const (
-	// FaultRestart ends the processes of the replicas; their controllers start them again at once.
+	// FaultRestart terminates the replicas; their controllers restart them immediately.
 	FaultRestart Fault = "restart"
-	// FaultStop ends their processes and keeps them from starting again.
+	// FaultStop terminates the replicas and keeps them stopped.
 	FaultStop Fault = "stop"
-	// FaultIsolate cuts them off from the replicas of other regions, but lets them run.
+	// FaultIsolate partitions running replicas from the replicas in other regions.
 	FaultIsolate Fault = "isolate"
-	// FaultNames cuts them off from all name servers, but lets them run.
+	// FaultNames blocks traffic from running replicas to all DNS servers.
 	FaultNames Fault = "no-names"
-	// FaultAPI cuts them off from the API server of their cluster, but lets them run.
+	// FaultAPI blocks traffic from running replicas to their cluster's API server.
 	FaultAPI Fault = "no-api"
 )
 
 // Faults lists all faults.
 func Faults() []Fault { return []Fault{FaultRestart, FaultStop, FaultIsolate, FaultNames, FaultAPI} }
 
-// Cuts reports whether the fault lets the replicas run and only cuts them off from something.
+// Cuts reports whether the fault only blocks traffic and leaves the replicas running.
 func (f Fault) Cuts() bool { return f == FaultIsolate || f == FaultNames || f == FaultAPI }
 
-// Drill says what a drill breaks, and for how long.
+// Drill describes the failure to inject, and its timing.
 type Drill struct {
-	What     string // as people call it, such as "region eu"
+	What     string // the target, for messages, such as "region eu"
 	Fault    Fault
 	Replicas []regions.ReplicaID
-	Before   time.Duration // how long everything is watched before the fault
+	Before   time.Duration // how long to observe before the fault
 	Hold     time.Duration // how long the fault lasts; unused for FaultRestart
-	After    time.Duration // how long everything is watched after the fault has ended
-	// Evacuates is a region that is evacuated and restored in good order instead of a fault; empty: none.
+	After    time.Duration // how long to observe after the fault has ended
+	// Evacuates is a region to evacuate gracefully and restore, instead of injecting a fault.
 	Evacuates string
-	// Unavailable: the operator has agreed that the database may lose its quorum.
+	// Unavailable is set if the user accepts a loss of quorum.
 	Unavailable bool
-	// Openings has, by cluster, the policies that would let traffic through in spite of a fault that cuts.
+	// Openings has, by cluster, the NetworkPolicies that would allow traffic despite a network partition.
 	Openings map[string]Opening
 }
 
-// TakesAway reports whether the other replicas have to do without these for a while.
+// TakesAway reports whether the database must run without the target replicas for a while.
 func (r Drill) TakesAway() bool {
 	return r.Evacuates != "" || r.Fault == FaultStop || r.Fault == FaultIsolate
 }
 
-// BuildDrill makes the plan that breaks something for a while and then repairs it. The plan is refused unless all is well before.
+// BuildDrill builds the plan that injects a failure and then recovers from it. It is refused unless the deployment is fully healthy.
 func BuildDrill(in Input, drill Drill) *Plan {
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, listsFirst, drill.refuse, func(pic *picture, d *draft) {
 		if len(d.plan.Refusals) == 0 {
@@ -89,14 +89,14 @@ func (r Drill) steps(pic *picture, d *draft) {
 	soak(d, "after", r.After)
 }
 
-// settledWithin is the time that the other replicas have until all is well without the region. After it the region comes back.
+// settledWithin is how long the remaining replicas have to become healthy before the region is restored.
 const settledWithin = 2 * time.Minute
 
-// returnTime is more than the replicas of a region need to come back.
+// returnTime exceeds the time that a region's replicas need to recover.
 const returnTime = time.Hour
 
-// failover evacuates a region and restores it. If quorate dies in between, the region still counts as evacuated for a while,
-// and after that its replicas count as missing.
+// failover evacuates a region and restores it. If quorate crashes in between, the evacuation expires, and the region's replicas then
+// count as missing.
 func (r Drill) failover(pic *picture, d *draft) {
 	Evacuation{Region: r.Evacuates}.steps(pic, d, r.Hold+returnTime)
 	if last := &d.plan.Steps[len(d.plan.Steps)-1]; last.Traits().Gate {
@@ -112,8 +112,8 @@ func (r Drill) failover(pic *picture, d *draft) {
 	soak(d, "after", r.After)
 }
 
-// failback brings the replicas of a region back, raising each pool from one count to another. They do not wait for one another:
-// the database may need them.
+// failback scales each pool of a region from one replica count to another. The pools start in parallel, because the database may need all
+// of them.
 func failback(pic *picture, d *draft, region string, replicas []regions.ReplicaID, from, to func(*pool) int) {
 	d.link(readmission(region, replicas))
 	before, started := d.before(), []string{}
@@ -135,8 +135,8 @@ func failback(pic *picture, d *draft, region string, replicas []regions.ReplicaI
 	checkHealth(pic, d, "restored")
 }
 
-// BuildFailback makes the plan that brings back a region that a drill has evacuated but not restored, with the replicas that it
-// had. The plan is empty if the drill did not get as far as evacuating it.
+// BuildFailback builds the plan that restores the given replicas of a region that an interrupted drill left evacuated. The plan is empty
+// if the region is not evacuated.
 func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan {
 	in.Returns = append(slices.Clone(in.Returns), region)
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, listsFirst, func(pic *picture, d *draft) {
@@ -151,8 +151,7 @@ func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan 
 	}})
 }
 
-// refuse makes sure that a drill stays a drill: it refuses to break a database that is not well already, or that is not
-// expected to survive.
+// refuse refuses a drill if the database is already unhealthy, or is not expected to tolerate the failure.
 func (r Drill) refuse(pic *picture, d *draft) {
 	calm{begins: "a drill"}.refuse(pic, d)
 	if r.Fault.Cuts() {
@@ -169,7 +168,7 @@ func (r Drill) refuse(pic *picture, d *draft) {
 	}
 }
 
-// refuseOutage refuses to end replicas without which the database has no quorum, unless the operator has agreed to that.
+// refuseOutage refuses to stop replicas that the quorum needs, unless the user accepts an outage.
 func refuseOutage(d *draft, what string, replicas []regions.ReplicaID, agreed bool) {
 	const hint = "if you accept an outage, re-run the command with --expect-unavailable"
 	exposure := d.members.Exposure(replicas...)

@@ -8,14 +8,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Opening names the NetworkPolicies of a cluster that let traffic of its replicas through although a drill should cut it:
-// policies can only allow more, never less.
+// Opening names a cluster's NetworkPolicies that allow traffic that a drill should block. NetworkPolicies are additive, so the drill
+// cannot override them.
 type Opening struct {
-	Out []string // to the other side
-	In  []string // from the other side
+	Out []string // egress to the other side
+	In  []string // ingress from the other side
 }
 
-// cutting says what the drill cuts.
 func (r Drill) cutting() string {
 	switch r.Fault {
 	case FaultNames:
@@ -27,8 +26,7 @@ func (r Drill) cutting() string {
 	}
 }
 
-// Beyond returns the address ranges of the pods that the replicas of a cluster cannot reach while some clusters are cut off,
-// whether theirs is one of these or not.
+// Beyond returns the pod CIDRs on the other side of a network partition from a cluster, whether that cluster is isolated or not.
 func Beyond(t *regions.Topology, cut []string, cluster string) []string {
 	var out []string
 	for _, c := range t.OrderedClusters() {
@@ -39,7 +37,7 @@ func Beyond(t *regions.Topology, cut []string, cluster string) []string {
 	return out
 }
 
-// refuseCut refuses a cut that would have no effect, or none that anybody could see: it would prove nothing.
+// refuseCut refuses a network partition that would have no effect, or none that the profile's probes can detect.
 func (r Drill) refuseCut(pic *picture, d *draft) {
 	if r.Fault == FaultIsolate {
 		refuseUnknownPods(pic, d)
@@ -57,7 +55,7 @@ func (r Drill) refuseCut(pic *picture, d *draft) {
 	r.refuseOpenings(d)
 }
 
-// refuseUnknownPods refuses if a cluster has no podCIDRs: pods of other clusters are known only by their addresses.
+// refuseUnknownPods refuses if a cluster has no podCIDRs, because remote pods can be identified only by address.
 func refuseUnknownPods(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if len(s.cluster.PodCIDRs) == 0 {
@@ -70,8 +68,8 @@ func refuseUnknownPods(pic *picture, d *draft) {
 	}
 }
 
-// refuseOpenings refuses a cut that policies would let through. Replicas reach one another if the policies of one cluster let
-// them out and those of the other let them in. For the other faults only outgoing traffic matters.
+// refuseOpenings refuses a network partition that existing NetworkPolicies would defeat. Replicas can connect if one cluster allows the
+// egress and the other allows the ingress. For the other faults, only egress matters.
 func (r Drill) refuseOpenings(d *draft) {
 	cut := ClustersWith(r.Replicas)
 	for _, cluster := range cut {

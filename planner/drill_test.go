@@ -22,13 +22,13 @@ func replicasOf(t *regions.Topology, region string) []regions.ReplicaID {
 	return out
 }
 
-// A drill begins only while all is well, and only if the database should survive it or the operator has agreed to an outage.
+// A drill requires a healthy deployment, and the database must tolerate the failure unless the operator accepts an outage.
 func TestRefusedDrills(t *testing.T) {
 	t.Parallel()
 	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
 	for name, test := range map[string]struct {
 		world  *world
-		region string // empty: all of them
+		region string // empty: all regions
 		agreed bool
 		want   []string
 	}{
@@ -62,7 +62,7 @@ func TestRefusedDrills(t *testing.T) {
 	}
 }
 
-// A drill that cuts replicas off needs to know their addresses, a way to see the effect, and no policy that lets them through.
+// A network partition drill needs pod CIDRs, an observable effect, and no NetworkPolicy that allows the traffic.
 func TestRefusedCuts(t *testing.T) {
 	t.Parallel()
 	open, closed := planner.Opening{Out: []string{"theirs"}, In: []string{"theirs"}}, planner.Opening{}
@@ -111,7 +111,7 @@ func TestRefusedCuts(t *testing.T) {
 	}
 }
 
-// If the topology asks for a recent backup before an update, a drill needs one too.
+// rollout.requireBackup also applies to drills.
 func TestDrillNeedsABackup(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))

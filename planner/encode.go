@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Encode writes the plan as one indented JSON document. The same plan gives the same bytes.
+// Encode encodes the plan as one indented JSON document. The output is deterministic.
 func Encode(p *Plan) ([]byte, error) {
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
@@ -25,12 +25,12 @@ func Encode(p *Plan) ([]byte, error) {
 	return buf.Bytes(), nil
 }
 
-// Decode reads a plan that Encode wrote. It refuses an unknown major format version, an unknown kind of step, a step that needs
-// one that does not come before it, and a payload that lacks something that its kind needs.
+// Decode decodes the output of Encode. It rejects an unknown major format version, an unknown step kind, a dependency that does not
+// precede its step, and a payload without a required field.
 func Decode(data []byte) (*Plan, error) {
 	var p Plan
 	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.UseNumber() // a number stays as it was written
+	dec.UseNumber() // preserves numbers exactly
 	if err := dec.Decode(&p); err != nil {
 		return nil, fmt.Errorf("cannot decode plan: %w", err)
 	}
@@ -48,8 +48,7 @@ func Decode(data []byte) (*Plan, error) {
 	return &p, nil
 }
 
-// checkSteps checks the form of a list of steps: unique IDs, known kinds, and needs that name earlier steps (so that the graph
-// has no cycle).
+// checkSteps checks that IDs are unique, kinds are known, and dependencies name earlier steps, so that the graph is acyclic.
 func checkSteps(steps []Step) error {
 	seen := map[string]bool{}
 	for i, s := range steps {
@@ -80,8 +79,7 @@ func checkSteps(steps []Step) error {
 	return nil
 }
 
-// digest covers what a reviewer approved. Health, versions and addresses may change between plan and apply, and it is still the
-// same plan.
+// digest covers what a reviewer approved. It excludes health, versions and addresses, which may change between plan and apply.
 func digest(in Input, p *Plan) string {
 	desired := map[string][]map[string]any{}
 	for cluster, objects := range in.Desired {
@@ -110,7 +108,7 @@ func withoutSecretValues(object map[string]any) map[string]any {
 	}
 	metadata, _ := object["metadata"].(map[string]any)
 	plain := maps.Clone(metadata)
-	delete(plain, "annotations") // one of them may carry the whole object
+	delete(plain, "annotations") // an annotation may contain the whole object
 	out["metadata"] = plain
 	return out
 }
@@ -121,7 +119,7 @@ func compactJSON(v any) string {
 	enc := json.NewEncoder(&buf)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		// Only values that are not data (channels, functions) fail, and none gets here.
+		// Only channels and functions fail to encode, and no caller passes them.
 		return fmt.Sprintf("%v", v)
 	}
 	return strings.TrimSuffix(buf.String(), "\n")

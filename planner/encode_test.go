@@ -51,7 +51,7 @@ func TestDecode(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-decode.golden")
 }
 
-// TestNumbersSurvive: a field value is shown, and enters the digest, exactly as it was written.
+// A field value is displayed and hashed exactly as it was written.
 func TestNumbersSurvive(t *testing.T) {
 	p := &Plan{FormatVersion: FormatVersion, Objects: []ObjectChange{{
 		Object: regions.ObjectRef{Kind: "X"}, Fields: []FieldChange{{Path: "a", Before: int64(1)<<60 + 1, After: 1e21}},
@@ -73,7 +73,7 @@ func TestNumbersSurvive(t *testing.T) {
 	}
 }
 
-// FuzzDecode: what Decode accepts can be written and read again unchanged.
+// FuzzDecode checks that every plan that Decode accepts round-trips unchanged.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(smallPlan))
 	f.Add([]byte(`{"format_version": "1", "steps": [{"id": "a", "kind": "replace", "disrupts": ["c/p-1"], "exposure": {"survives": {"node": true}, "slack": 1}, "payload": {"pool": "p", "targets": ["c/p-1"]}}]}`))

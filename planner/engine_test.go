@@ -9,15 +9,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// engine plays a plan on a world in which everything that can work does work, to see where the plan leads. On the way it checks
-// every step against what a StatefulSet controller would do: no step may take down a serving replica that it does not name, or
-// one too many.
+// engine executes a plan on a fakeDeployment without injecting failures. It simulates the StatefulSet controller, and fails the test if a
+// step takes down a ready replica that it does not declare, or exceeds maxUnavailable.
 type engine struct {
 	*world
 	plan *planner.Plan
 }
 
-// run plays the whole plan.
 func (w *world) run(p *planner.Plan) {
 	w.Helper()
 	w.runFirst(p, len(p.Steps))
@@ -33,7 +31,7 @@ func (w *world) run(p *planner.Plan) {
 	}
 }
 
-// runFirst plays a plan up to a crash after its first n steps.
+// runFirst simulates a run that crashes after n steps.
 func (w *world) runFirst(p *planner.Plan, n int) {
 	w.Helper()
 	if len(p.Refusals) > 0 {
@@ -59,7 +57,7 @@ func (w *world) step(p *planner.Plan, s planner.Step) {
 	e.verify(s)
 }
 
-// guard checks the budget: once the promise is in force, no healthy replica is taken down while another one is down.
+// guard checks that, once the survival goal applies, taking down a healthy replica does not exceed maxUnavailable.
 func (e engine) guard(s planner.Step) {
 	e.Helper()
 	if !s.Disruptive() || !e.plan.Promise.InForce {
@@ -121,7 +119,7 @@ func (e engine) act(s planner.Step) {
 		e.giveCredentials(s)
 	case planner.KindVerifyDNS:
 		if p.Condition == planner.ConditionStanding {
-			k.nameServer.unready = 0 // everything that can be ready is
+			k.nameServer.unready = 0
 		}
 	case planner.KindInit:
 		e.initialise(s)
@@ -148,7 +146,7 @@ func (e engine) act(s planner.Step) {
 			e.heal(p.Targets)
 		}
 	}
-	if !strings.Contains(s.ID, "/hold/") { // a controller that rolls by itself is slower
+	if !strings.Contains(s.ID, "/hold/") { // pinning wins the race with the controller
 		e.reconcileAll(s.Cluster)
 	}
 }
@@ -176,7 +174,7 @@ func (e engine) apply(s planner.Step) {
 		}
 		pool := k.sets[ref.Name]
 		pool.image, pool.list = e.image, e.memberList()
-		if i := slices.Index(pool.history, e.image); i >= 0 { // the controller reuses an equal revision
+		if i := slices.Index(pool.history, e.image); i >= 0 { // the controller reuses an identical revision
 			pool.history = slices.Delete(pool.history, i, i+1)
 		}
 		pool.history = append(pool.history, e.image)
@@ -186,7 +184,7 @@ func (e engine) apply(s planner.Step) {
 	}
 }
 
-// record writes what the engine records with an apply.
+// record records what the real engine records during an apply.
 func (e engine) record(cluster string) {
 	r := &e.clusters[cluster].state.Record
 	r.Exists = true
@@ -217,7 +215,7 @@ func (e engine) refs(cluster string) []regions.ObjectRef {
 	return out
 }
 
-// initialise creates the database, or finds that it exists. A replica that does not serve while others do would create a second one.
+// initialise fails if the target is unready while other replicas are ready, because that would bootstrap a second database.
 func (e engine) initialise(s planner.Step) {
 	e.Helper()
 	target := e.pod(s.Payload.Targets[0])
@@ -233,7 +231,7 @@ func (e engine) initialise(s planner.Step) {
 	e.heal(nil)
 }
 
-// verify checks what a step promises once it is done.
+// verify checks the postconditions that the real engine would wait for.
 func (e engine) verify(s planner.Step) {
 	e.Helper()
 	if s.Kind == planner.KindProbe || s.Kind == planner.KindSoak {
@@ -254,7 +252,6 @@ func (e engine) verify(s planner.Step) {
 	}
 }
 
-// down returns the replicas that should serve now but do not.
 func (e engine) down() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for cluster, k := range e.clusters {
@@ -269,5 +266,5 @@ func (e engine) down() []regions.ReplicaID {
 	return out
 }
 
-// upgraded is the time at which the last replica of an upgrade is updated, in the model.
+// upgraded is the simulated time at which the last replica of an upgrade is updated.
 var upgraded = time.Date(2026, time.March, 1, 12, 0, 0, 0, time.UTC)

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// equalValues is like identical, but the quantities in objects and pod templates compare by value.
+// equalValues is like equalJSON, but compares quantities in objects and pod templates by value.
 func equalValues(a, b any) bool {
 	first, _ := a.(map[string]any)
 	if second, isObject := b.(map[string]any); isObject {
@@ -53,8 +53,7 @@ func isNumber(v any) bool {
 	return v != nil && (value.CanInt() || value.CanUint() || value.CanFloat())
 }
 
-// equalNumbers compares whole numbers exactly; beyond 2^53 a float64 cannot tell
-// neighbours apart.
+// equalNumbers compares integers exactly, because float64 loses precision beyond 2^53.
 func equalNumbers(a, b reflect.Value) bool {
 	switch {
 	case a.CanInt() && b.CanInt():

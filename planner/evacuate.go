@@ -8,15 +8,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Evacuation is a region whose replicas should end in good order and stay away.
+// Evacuation requests that a region's replicas stop gracefully and stay stopped.
 type Evacuation struct {
 	Region string
-	// Unavailable: the operator has agreed that the database may lose its quorum.
+	// Unavailable is set if the user accepts a loss of quorum.
 	Unavailable bool
 }
 
-// BuildEvacuate makes the plan that empties a region: leadership moves elsewhere, then the replicas end, and their disks stay.
-// The region is recorded as evacuated first, so that no other plan starts its replicas again.
+// BuildEvacuate builds the plan that evacuates a region: it transfers leadership, stops the replicas and keeps their PVCs. It first marks
+// the region as evacuated, so that no other plan restarts them.
 func BuildEvacuate(in Input, e Evacuation) *Plan {
 	in.Returns = append(slices.Clone(in.Returns), e.Region)
 	pic := newPicture(in)
@@ -28,17 +28,16 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 		if len(d.plan.Refusals) > 0 {
 			return
 		}
-		if !pic.leaves(e.Region) { // otherwise an earlier run began this, and the replicas that it ended are missing
+		if !pic.leaves(e.Region) { // otherwise an earlier run has already stopped some replicas
 			checkHealth(pic, d, "")
 		}
 		e.steps(pic, d, 0)
 	}})
-	p.Summary.Added = 0 // what is missing is started by an apply
+	p.Summary.Added = 0 // only an apply starts missing replicas
 	return p
 }
 
-// afterwards returns the plan for a region that is evacuated already. If the run ended before it had checked the database
-// without the region, that check is made now.
+// afterwards adds the final health check if an earlier run stopped before it. Otherwise the plan is empty.
 func (e Evacuation) afterwards(in Input) *Plan {
 	in.Returns = slices.DeleteFunc(in.Returns, func(region string) bool { return region == e.Region })
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
@@ -51,12 +50,11 @@ func (e Evacuation) afterwards(in Input) *Plan {
 	}})
 }
 
-// in returns the sites of a region.
 func (pic *picture) in(region string) []*site {
 	return slices.DeleteFunc(slices.Clone(pic.sites), func(s *site) bool { return s.region != region })
 }
 
-// started returns the replicas that the StatefulSets of a region ask for.
+// started returns the replicas according to spec.replicas of the region's StatefulSets.
 func (pic *picture) started(region string) []regions.ReplicaID {
 	return pic.firstReplicasInRegion(region, (*pool).replicas)
 }
@@ -72,7 +70,6 @@ func (pic *picture) firstReplicasInRegion(region string, n func(*pool) int) []re
 	return out
 }
 
-// home returns all replicas that a region should have, whether they run or not.
 func (pic *picture) home(region string) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range pic.in(region) {
@@ -81,14 +78,13 @@ func (pic *picture) home(region string) []regions.ReplicaID {
 	return out
 }
 
-// leaves reports whether a region is recorded as evacuated, even if this plan brings it back.
+// leaves reports whether a region is recorded as evacuated, even if this plan restores it.
 func (pic *picture) leaves(region string) bool {
 	in := pic.Input
 	in.Returns = nil
 	return slices.ContainsFunc(pic.in(region), func(s *site) bool { return in.evacuated(s.name) })
 }
 
-// emptied reports whether the evacuation of a region is complete.
 func (pic *picture) emptied(region string) bool {
 	return pic.leaves(region) && len(pic.started(region)) == 0 && !slices.ContainsFunc(pic.in(region), func(s *site) bool {
 		return len(s.state.Pods) > 0
@@ -106,7 +102,7 @@ func (e Evacuation) refuse(pic *picture, d *draft) {
 	refuseNoRoom(pic, d, pic.home(e.Region), e.Unavailable)
 }
 
-// refuseLostVolumes refuses if a StatefulSet would delete the volumes of the replicas that it ends.
+// refuseLostVolumes refuses if scaling a StatefulSet to zero would delete its PVCs.
 func refuseLostVolumes(pic *picture, d *draft, region string) {
 	for _, s := range pic.in(region) {
 		for _, set := range s.state.StatefulSets {
@@ -122,13 +118,13 @@ func refuseLostVolumes(pic *picture, d *draft, region string) {
 	}
 }
 
-// steps adds the steps that end the replicas of a region. If lasts is not 0, the recorded evacuation expires after that time;
-// otherwise it lasts until the region is restored.
+// steps adds the steps that stop a region's replicas. The evacuation expires after ttl or, if that is 0, lasts until the region is
+// restored.
 func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
-	// also those that no StatefulSet asks for any more
+	// includes those above spec.replicas
 	leaving := pic.firstReplicasInRegion(e.Region, func(p *pool) int { return p.members })
 	if pic.leaves(e.Region) {
-		leaving = pic.home(e.Region) // replicas that an earlier run told to end may still be there
+		leaving = pic.home(e.Region) // replicas that an earlier run stopped may still be terminating
 	}
 	noteRoom(d, leaving)
 	record := Step{
@@ -140,7 +136,7 @@ func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
 	}
 	d.link(record)
 	if pic.emptied(e.Region) {
-		return // only the record was missing in too many clusters
+		return // only the marker was missing in too many clusters
 	}
 	leave := e.leave(leaving)
 	leave.Disrupts = leaving
@@ -151,7 +147,7 @@ func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
 	checkHealth(pic, d, "leave")
 }
 
-// leave ends replicas of the region. For those that have ended already it makes sure that no client is sent to them any more.
+// leave stops the replicas. For those that have already stopped, it ensures that no client is directed to them.
 func (e Evacuation) leave(replicas []regions.ReplicaID) Step {
 	return Step{
 		ID: "leave", Kind: KindLeave, Region: e.Region, Summary: fmt.Sprintf("Stop %s in region %s", replicaCount(len(replicas)), e.Region),
@@ -159,7 +155,7 @@ func (e Evacuation) leave(replicas []regions.ReplicaID) Step {
 	}
 }
 
-// noteRoom notes if fewer replicas are left than the data should have copies.
+// noteRoom notes if fewer replicas remain than the replication factor.
 func noteRoom(d *draft, leaving []regions.ReplicaID) {
 	layout := d.members.Layout
 	if left := len(layout.Members) - len(leaving); layout.Model == regions.ModelRanges && left < layout.Voters {
@@ -168,8 +164,7 @@ func noteRoom(d *draft, leaving []regions.ReplicaID) {
 	}
 }
 
-// readmit records that the regions that this plan brings back are no longer evacuated. From then on their replicas are missing
-// ones like any others.
+// readmit clears the evacuation of the regions that this plan restores. Their replicas then count as missing, and are repaired.
 func readmit(pic *picture, d *draft) {
 	for _, region := range pic.Returns {
 		if !pic.leaves(region) && pic.doubt(region) == "" {

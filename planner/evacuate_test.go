@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// An evacuation begins only while all is well, and only if the others have a quorum or the operator has agreed to an outage.
+// An evacuation requires healthy remaining regions, which must keep quorum unless the operator accepts an outage.
 func TestRefusedEvacuations(t *testing.T) {
 	t.Parallel()
 	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
@@ -48,7 +48,7 @@ func TestRefusedEvacuations(t *testing.T) {
 	}
 }
 
-// A run died right after it had told the replicas to end.
+// A run crashed right after scaling the StatefulSet to zero.
 func TestAnEvacuationGoesOnBeforeTheControllerHasSeenIt(t *testing.T) {
 	t.Parallel()
 	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "use1", time.Time{})
@@ -61,8 +61,8 @@ func TestAnEvacuationGoesOnBeforeTheControllerHasSeenIt(t *testing.T) {
 	assert.Assert(t, len(p.Steps) > 0)
 }
 
-// A database that copies missing data elsewhere needs room for it. Nine disks with 300 GB each have five copies of everything;
-// without one region, 900 GB are copied to the other six, which are filled to 95 %.
+// Re-replication needs free space. Nine volumes hold 300 GB each. Without one region, 900 GB are copied to the other six, which can fill
+// them to 95%.
 func TestRoomForAnEvacuation(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -70,9 +70,9 @@ func TestRoomForAnEvacuation(t *testing.T) {
 		busy      string
 		agreed    bool
 		problem   string
-		pods      string // of the region, if an earlier run has ended some
+		pods      string // state of the region after an interrupted evacuation
 		want      []string
-		notes     int // about it
+		notes     int // about headroom
 	}{
 		"enough":                           {"300", "0.5", false, "", "", nil, 0},
 		"insufficient capacity":            {"150", "0.5", false, "", "", []string{"no-room"}, 0},
@@ -106,7 +106,6 @@ func TestRoomForAnEvacuation(t *testing.T) {
 	}
 }
 
-// What is left in an evacuated region is removed together with the deployment.
 func TestDestroyOfAnEvacuatedRegion(t *testing.T) {
 	t.Parallel()
 	p := planner.BuildDestroy(evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "euw1", time.Time{}).input(), false)
@@ -114,7 +113,6 @@ func TestDestroyOfAnEvacuatedRegion(t *testing.T) {
 	assert.Assert(t, slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Cluster == "euw1" && s.Kind == planner.KindStop }))
 }
 
-// If everything is gone, the same command finds nothing left to do.
 func TestDestroyOfNothing(t *testing.T) {
 	t.Parallel()
 	in := newWorld(t, deployment(t, "cockroachdb", three, promised), "A").input()
@@ -125,7 +123,7 @@ func TestDestroyOfNothing(t *testing.T) {
 	assert.Assert(t, p.Empty(), "%+v", p.Steps)
 }
 
-// evacuated records in every cluster that the replicas of one cluster have to stay away.
+// evacuated records the evacuation of one cluster in all state ConfigMaps.
 func evacuated(w *world, cluster string, until time.Time) *world {
 	for _, c := range w.clusters {
 		c.state.Record.Evacuations = map[string]regions.Evacuation{cluster: {On: true, By: "run", At: time.Unix(1, 0), Until: until}}
@@ -133,7 +131,6 @@ func evacuated(w *world, cluster string, until time.Time) *world {
 	return w
 }
 
-// Evacuated regions that can be brought back at once are distinguished from those that nobody can reach.
 func TestRestorable(t *testing.T) {
 	t.Parallel()
 	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "euw1", time.Time{})
@@ -147,7 +144,7 @@ func TestRestorable(t *testing.T) {
 	assert.Equal(t, len(p.Restorable()), 0)
 }
 
-// Until an evacuated region is restored, every plan leaves it alone, says so, and keeps the quorum of the others.
+// Until an evacuated region is restored, every plan skips it, reports that, and preserves quorum in the other regions.
 func TestPlansLeaveEvacuatedRegionsAlone(t *testing.T) {
 	t.Parallel()
 	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "euw1", time.Unix(1000, 0))
@@ -160,13 +157,13 @@ func TestPlansLeaveEvacuatedRegionsAlone(t *testing.T) {
 	assert.DeepEqual(t, p.Evacuated(), []string{region})
 	assert.Equal(t, len(p.Unreachable()), 0)
 	assert.Equal(t, len(p.Refusals), 0, "%v", p.Refusals)
-	assert.Equal(t, len(p.Held), 6) // the others, as without a silent region
+	assert.Equal(t, len(p.Held), 6) // deferred, as with an unreachable region
 	assert.Assert(t, !slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Cluster == "euw1" || s.Disruptive() }))
 
 	in.Returns = []string{region}
 	back := planner.Build(in)
 	assert.Equal(t, len(back.Away()), 0)
-	// nobody scaled anything down
+	// There is no note about a manual scale-down.
 	assert.Equal(t, len(back.Notes), len(installed(t, w.topology).change(func(w *world) { w.image = "B" }).build().Notes), "%v", back.Notes)
 	assert.Equal(t, back.Summary.Added, 3)
 	for _, change := range planner.WhatChanges(in, back) {
@@ -178,6 +175,6 @@ func TestPlansLeaveEvacuatedRegionsAlone(t *testing.T) {
 		return s.Kind == planner.KindScale
 	}), "a replica starts before the restore is recorded")
 
-	in.Returns, in.Now = nil, time.Unix(1001, 0) // it was only for a while
+	in.Returns, in.Now = nil, time.Unix(1001, 0) // the evacuation has expired
 	assert.Equal(t, len(planner.Build(in).Away()), 0)
 }

@@ -7,12 +7,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestExposureNow: replicas that do not serve are down, even if no StatefulSet asks for them any more, and the status says the
-// same as a plan.
+// Unready replicas count as down even if their StatefulSet was scaled down. Status and plan must agree.
 func TestExposureNow(t *testing.T) {
 	tests := map[string]struct {
-		pool  string // in the words of world.put
-		slack int    // of five voters, two of which may be in one region
+		pool  string // in the syntax of setPoolState
+		slack int    // five voters, at most two per region
 	}{
 		"all serving":                   {"pods=A,A,A", 2},
 		"one is starting":               {"pods=A,A,A~", 1},

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// BuildFinalize makes the plan that finalizes an upgrade at once, whatever rollout.finalizeAfter says. Afterwards there is no way back.
+// BuildFinalize builds the plan that finalizes an upgrade now, regardless of rollout.finalizeAfter. A rollback is impossible afterwards.
 func BuildFinalize(in Input) *Plan {
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
 		away := pic.away()
@@ -34,13 +34,13 @@ func BuildFinalize(in Input) *Plan {
 	}})
 }
 
-// lagsBehind reports whether the data is known to have an older version than the given one, such as 26.2.
+// lagsBehind reports whether the data version is known to be older than the given one, such as 26.2.
 func (pic *picture) lagsBehind(version string) bool {
 	return pic.DataVersion != "" && version != "" && semver.Compare("v"+pic.DataVersion, "v"+version) < 0
 }
 
-// UpgradeOpen returns the upgrade that can still be taken back, as the clusters have recorded it, and until when. The time is
-// zero if the upgrade becomes final with the run or by `quorate finalize`. The record is nil if there is no such upgrade.
+// UpgradeOpen returns the recorded upgrade that can still be rolled back, or nil, and the end of its rollback window. The time is zero if
+// the run itself or `quorate finalize` finalizes the upgrade.
 func UpgradeOpen(t *regions.Topology, states []regions.ClusterState) (*regions.UpgradeRecord, time.Time) {
 	record := regions.RecordedUpgrade(states)
 	after := t.Spec.Rollout.FinalizeAfterDuration()
@@ -66,7 +66,7 @@ func (pic *picture) raisesDataVersion() (from string, raises bool) {
 	return strings.TrimPrefix(from, "v"), raises
 }
 
-// UpgradeAsks returns the questions to ask the database before a plan is made that would upgrade it.
+// UpgradeAsks returns the queries to run in the database before planning an upgrade.
 func UpgradeAsks(in Input) []kustomize.Obstacle {
 	if in.Profile.Upgrade.Finalization == nil {
 		return nil
@@ -77,7 +77,7 @@ func UpgradeAsks(in Input) []kustomize.Obstacle {
 	return in.Profile.Upgrade.Finalization.Obstacles
 }
 
-// keepVersion keeps the data at its version before the first replica runs a newer one.
+// keepVersion pins the data version before the first replica runs a newer version.
 func keepVersion(pic *picture, d *draft) {
 	from, raises := pic.raisesDataVersion()
 	if pic.Profile.Upgrade.Finalization == nil || !raises || len(pic.outdatedReplicas().update) == 0 {
@@ -109,14 +109,14 @@ func keepVersion(pic *picture, d *draft) {
 	})
 }
 
-// finalize lets the data move to the new version once every replica runs it: at the end of the run, or after rollout.finalizeAfter.
+// finalize finalizes once every replica runs the new version: at the end of the run, or after rollout.finalizeAfter.
 func finalize(pic *picture, d *draft) {
 	keeps := d.plan.runs(HookHold)
 	record, until := UpgradeOpen(pic.Topology, pic.answers)
 	updates := len(pic.outdatedReplicas().update) > 0
 	switch {
 	case pic.Profile.Upgrade.Finalization == nil || !keeps && record == nil:
-	case len(d.plan.Held) > 0: // finalizing comes after the steps that were put off
+	case len(d.plan.Held) > 0: // the deferred steps must run first
 	case putOffWhileSilent(pic, d, pic.finalizeStep("finalize", "")):
 	case !keeps && record.From == pic.plannedVersion():
 		step := pic.finalizeStep("finalize", "the upgrade was rolled back, so finalization no longer needs to be blocked")
@@ -144,8 +144,8 @@ func (pic *picture) finalizeStep(id, why string) Step {
 	}
 }
 
-// plannedVersion returns the version that the templates bring, such as 26.2, or the one that replicas run if no templates were
-// compared. It is empty if no tag tells the version.
+// plannedVersion returns the version in the desired templates, such as 26.2, or the running version if no templates were compared. It is
+// empty if no image tag shows a version.
 func (pic *picture) plannedVersion() string {
 	version := ""
 	for _, p := range pic.pools() {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A single record cannot end the time in which the former version can be put back.
+// A single state ConfigMap cannot close the rollback window of an upgrade.
 func TestUpgradeIsOpenByMost(t *testing.T) {
 	t.Parallel()
 	topology := deployment(t, "cockroachdb", three, promised)

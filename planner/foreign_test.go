@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// writtenTo returns a world at rest in which somebody wrote into the objects of use1.
+// writtenTo returns an installed deployment in which edit modifies the objects of one kind in use1.
 func writtenTo(t *testing.T, kind string, edit func(*regions.ObjectState)) *world {
 	t.Helper()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -26,7 +26,7 @@ func writtenTo(t *testing.T, kind string, edit func(*regions.ObjectState)) *worl
 	return w
 }
 
-// fought returns a Service in which kubectl-edit has set a field to another value.
+// fought returns a deployment in which kubectl-edit has changed a field of a Service.
 func fought(t *testing.T) *world {
 	t.Helper()
 	return writtenTo(t, "Service", func(o *regions.ObjectState) {
@@ -37,20 +37,18 @@ func fought(t *testing.T) *world {
 	})
 }
 
-// A field that somebody else has set is refused, with the name of the manager, the time, and the commands to choose from.
 func TestConflictSaysWhoAndWhatToRun(t *testing.T) {
 	t.Parallel()
 	golden.Assert(t, text(fought(t).build()), "refusals-conflict.golden")
 }
 
-// Only the named managers are overwritten, and the plan says which.
 func TestForceManager(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name    string
 		force   []string
 		refused int
-		unknown string // is noted as no field manager
+		unknown string // noted as an unknown field manager
 	}{
 		{"nobody", nil, 1, ""},
 		{"the one", []string{"kubectl-edit"}, 0, ""},
@@ -85,8 +83,7 @@ func TestForceManager(t *testing.T) {
 	}
 }
 
-// Two managers own fields of one object: forcing one of them leaves the conflict with the other refused, since a forced apply
-// would overwrite both.
+// Forcing only one of two managers of an object is refused, because a forced apply would overwrite both.
 func TestTwoManagersAtOnce(t *testing.T) {
 	t.Parallel()
 	w := fought(t)
@@ -120,7 +117,6 @@ func TestTwoManagersAtOnce(t *testing.T) {
 	}
 }
 
-// The field paths of managers are matched with the changed fields.
 func TestAttribution(t *testing.T) {
 	t.Parallel()
 	for field, set := range map[string]struct{ before, after map[string]any }{
@@ -152,7 +148,6 @@ func TestAttribution(t *testing.T) {
 	}
 }
 
-// Objects that somebody deleted are created again, and named.
 func TestRemovedByHand(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -172,7 +167,7 @@ func TestRemovedByHand(t *testing.T) {
 	}
 }
 
-// For replicas that were added by hand the hint gives the exact edit that adopts them; after that edit they are ours.
+// The hint gives the exact topology edit that adopts the replicas. After that edit, quorate owns the replica count.
 func TestAdoptReplicas(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -192,7 +187,7 @@ func TestAdoptReplicas(t *testing.T) {
 	}
 }
 
-// Fields that can never change are named, with advice; other refusals quote the API server.
+// Refusals for immutable fields name the field and give a hint. Other refusals quote the API server.
 func TestImmutableFields(t *testing.T) {
 	t.Parallel()
 	const forbidden = "StatefulSet.apps \"bank\" is invalid: spec: Forbidden: updates to statefulset spec for fields other than " +
@@ -251,14 +246,13 @@ func TestImmutableFields(t *testing.T) {
 	golden.Assert(t, said.String(), "refusals-immutable.golden")
 }
 
-// A read-only plan says that it is one, and what it cannot see.
 func TestReadOnly(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
 	for _, k := range w.clusters {
 		k.edit = func(o *regions.ObjectState) {
 			o.ClientSide = "read-only"
-			if o.Live != nil { // only the live object has what the API server fills in
+			if o.Live != nil { // only the live object has server defaults
 				o.Live["filledIn"] = "by the server"
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// managedByFlux returns the input for a larger size under scale-in protection, with Flux's marks on every StatefulSet.
+// managedByFlux returns the input for a volume expansion under scale-in protection, with every StatefulSet managed by Flux.
 func managedByFlux(t *testing.T) planner.Input {
 	t.Helper()
 	s := newStore(t, "cockroachdb")
@@ -24,7 +24,7 @@ func managedByFlux(t *testing.T) planner.Input {
 	return in
 }
 
-// moveMarksToService leaves Flux's marks only on the governing Services, as after quorate has recreated the StatefulSets.
+// moveMarksToService leaves Flux's labels only on the governing Services, as after quorate has recreated the StatefulSets.
 func moveMarksToService(in *planner.Input) {
 	for _, o := range in.Observed {
 		o.State.StatefulSets[0].AppliedBy = ""

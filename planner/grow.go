@@ -8,14 +8,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Kubernetes lets a claim ask for more, but nobody change the volume templates of a StatefulSet (kubernetes/kubernetes#68737). So the
-// claims grow first, one after the other, and only then each StatefulSet is made anew around its pods (remake.go). How far that has come
-// is seen in the claims and the StatefulSets alone.
+// A PVC's request can be raised, but a StatefulSet's volumeClaimTemplates are immutable (kubernetes/kubernetes#68737). The PVCs are
+// therefore expanded first, one at a time, and each StatefulSet is then recreated without deleting its pods (sts_recreate.go). Progress
+// is derived only from the PVCs and StatefulSets.
 
-// growsWithin is how long a mounted file system is given to follow its volume. A kubelet looks once a minute (--sync-frequency).
+// growsWithin limits the wait for an online file system resize. A kubelet syncs once a minute (--sync-frequency).
 const growsWithin = 3 * time.Minute
 
-// GrowsWithin returns how long a run waits for a file system to follow its volume.
+// GrowsWithin returns how long a run waits for a file system resize after its volume has been expanded.
 func GrowsWithin(t *regions.Topology) time.Duration {
 	return min(growsWithin, t.Spec.Rollout.TimeoutDuration()/2)
 }
@@ -31,7 +31,7 @@ func isOnNotReadyNode(state regions.ClusterState, pod regions.PodState) bool {
 	return slices.ContainsFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == pod.Node && !n.Ready })
 }
 
-// NeedsRemount reports whether a volume has shown that it does not grow while it is mounted.
+// NeedsRemount reports whether a volume has turned out not to support online expansion.
 func NeedsRemount(t *regions.Topology, state regions.ClusterState, v regions.Volume, now time.Time) bool {
 	r := v.Claim.Resize
 	lasts := r.Stage == regions.ResizeOnNode && !r.Since.IsZero() && now.Sub(r.Since) >= GrowsWithin(t)
@@ -59,7 +59,7 @@ func (pic *picture) volumesToExpand() []regions.Volume {
 	return slices.Concat(mounted, others)
 }
 
-// grow enlarges the volumes. It takes no replica down and asks for nobody's health, since a full disk may be why a replica is down.
+// grow does not wait for the database to be healthy, because a full volume may be why a replica is down.
 func grow(pic *picture, d *draft) {
 	for i, v := range pic.volumesToExpand() {
 		id, why := v.Replica, ""
@@ -79,7 +79,7 @@ func grow(pic *picture, d *draft) {
 	}
 	for _, id := range pic.replicasToRemount() {
 		if pic.isDownWithMountedVolumes(id) {
-			remountOne(pic, d, id, ConditionRunning) // it may need others before it is ready
+			remountOne(pic, d, id, ConditionRunning) // it may need other replicas to become ready
 		}
 	}
 }
@@ -104,7 +104,8 @@ func (pic *picture) replicasToRemount() []regions.ReplicaID {
 	return out
 }
 
-// remount restarts the others, as carefully as an update. It comes after one, whose restarts may have done the same.
+// remount restarts the healthy replicas with the same checks as an update. It runs after the update, whose restarts may have completed
+// the resize.
 func remount(pic *picture, d *draft) {
 	done := 0
 	for _, id := range pic.replicasToRemount() {
@@ -122,7 +123,7 @@ func remount(pic *picture, d *draft) {
 
 func remountID(id regions.ReplicaID) string { return id.Cluster + "/remount/" + id.Pod() }
 
-// remountOne adds the step that restarts a replica, unless that has to wait.
+// remountOne adds the step that restarts a replica, and returns false if the step is deferred.
 func remountOne(pic *picture, d *draft, id regions.ReplicaID, until Condition) bool {
 	step := d.exposed(Step{
 		ID: remountID(id), Kind: KindRemount, Cluster: id.Cluster, Region: pic.Topology.RegionOf(id.Cluster),

@@ -8,11 +8,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// newDisksWay is what people can do where volumes cannot grow.
 const newDisksWay = "migrate to new volumes: `quorate apply --new-volumes-only`, then `quorate replace --all`"
 
-// checkVolumes refuses a plan that could not give every replica the volumes of the topology. Where the StatefulSets have its templates
-// already, the same is only noted: whoever moves to new disks must be able to apply other changes meanwhile.
+// checkVolumes refuses a plan that cannot give every replica the volumes in the topology. If the StatefulSets already have the desired
+// volumeClaimTemplates it only adds notes, so that other changes can be applied during a volume migration.
 func checkVolumes(pic *picture, d *draft) {
 	if !pic.initialised || pic.GoesBack {
 		return
@@ -119,7 +118,7 @@ func RestartToExpandAdvice() string {
 	return "to expand the volumes by restarting one replica at a time: quorate apply --restart-to-expand"
 }
 
-// NotWhileMounted says that a volume does not grow while it is mounted.
+// NotWhileMounted explains that a volume cannot be expanded while it is mounted.
 func NotWhileMounted(v regions.Volume) string {
 	text := fmt.Sprintf("PVC %s cannot be expanded while it is mounted: its capacity is still %s (requested: %s)", v, v.Claim.Capacity,
 		v.Claim.Size)
@@ -141,7 +140,6 @@ func expansionDemand(expanded []regions.Volume, created []regions.VolumeTemplate
 	return out
 }
 
-// refuseUnknownClass refuses a class in which no volume could be made.
 func refuseUnknownClass(pic *picture, d *draft, s *site) {
 	classes := pic.Offers[s.name].Classes
 	for _, v := range s.volumes(regions.OtherClass) {
@@ -155,7 +153,7 @@ func refuseUnknownClass(pic *picture, d *draft, s *site) {
 	}
 }
 
-// claimsAre begins a sentence about volumes of one cluster.
+// claimsAre starts a sentence about PVCs in one cluster, such as "PVC a and 2 more are".
 func claimsAre(volumes []regions.Volume) string {
 	first := regions.InLine(volumes[0].Claim.Name)
 	if len(volumes) == 1 {
@@ -164,7 +162,6 @@ func claimsAre(volumes []regions.Volume) string {
 	return fmt.Sprintf("PVC %s and %d more are", first, len(volumes)-1)
 }
 
-// largest returns the most that any of these claims asks for.
 func largest(volumes []regions.Volume) string {
 	var most int64
 	for _, v := range volumes {

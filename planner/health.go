@@ -8,19 +8,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Blocker says in words for people why a replica does not meet a condition yet. It is empty if the replica meets it. The rules
-// are stricter than those of kstatus: the controller must have observed the newest spec, volumes must be bound, and a ready pod
-// must also be available (minReadySeconds).
+// Blocker explains why a replica does not meet a condition yet, or returns "" if it does. The rules are stricter than those of kstatus:
+// the controller must have observed the latest spec, PVCs must be bound, and a ready pod must also be available (minReadySeconds).
 func Blocker(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
 	return blocker(state, id, want, regions.InLine)
 }
 
-// BlockerVerbatim returns the same for machines, with the cluster's own words unchanged.
+// BlockerVerbatim is like ReadinessBlocker, but leaves the cluster's messages unchanged, for machine-readable output.
 func BlockerVerbatim(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
 	return blocker(state, id, want, func(words string) string { return words })
 }
 
-// blocker passes the words of others through told before it shows them.
+// blocker passes text from the cluster through format.
 func blocker(state regions.ClusterState, id regions.ReplicaID, want Condition, told func(words string) string) string {
 	set := FindSet(state, id.Pool)
 	if set == nil {
@@ -45,7 +44,6 @@ func blocker(state regions.ClusterState, id regions.ReplicaID, want Condition, t
 	return ""
 }
 
-// absence says in which way a StatefulSet is missing.
 func absence(state regions.ClusterState, id regions.ReplicaID) string {
 	switch pod := FindPod(state, id); {
 	case slices.Contains(state.Ending, id.Pool):
@@ -56,8 +54,7 @@ func absence(state regions.ClusterState, id regions.ReplicaID) string {
 	return "does not exist"
 }
 
-// turn names the replica that a missing pod has to wait for, if its controller creates pods one after the other. It is empty if
-// it is the pod's turn.
+// turn names the replica that a missing pod waits for under podManagementPolicy OrderedReady, or returns "".
 func turn(state regions.ClusterState, set regions.StatefulSetState, id regions.ReplicaID) string {
 	if set.Parallel {
 		return ""
@@ -71,7 +68,6 @@ func turn(state regions.ClusterState, set regions.StatefulSetState, id regions.R
 	return ""
 }
 
-// failure says why the controller could not create the pod. It is empty if nothing is known.
 func failure(set regions.StatefulSetState, told func(string) string) string {
 	if set.CreateFailure == "" {
 		return ""
@@ -99,7 +95,7 @@ func podBlocker(pod regions.PodState, want Condition, told func(string) string) 
 	return ""
 }
 
-// WaitsFor says why a waiting pod does not start, in the words of its cluster.
+// WaitsFor returns the reason and message that Kubernetes reports for a waiting pod.
 func WaitsFor(pod regions.PodState) string { return waitsFor(pod, regions.InLine) }
 
 func waitsFor(pod regions.PodState, told func(string) string) string {
@@ -109,7 +105,6 @@ func waitsFor(pod regions.PodState, told func(string) string) string {
 	return told(pod.Waiting) + ": " + told(pod.WaitingMessage)
 }
 
-// unboundClaim returns the name of a volume claim of the replica that is not bound, or nothing.
 func unboundClaim(state regions.ClusterState, id regions.ReplicaID) string {
 	for _, c := range state.Claims {
 		if regions.ClaimOf(state, c, id) && c.Phase != "Bound" {
@@ -144,8 +139,7 @@ func FindPod(state regions.ClusterState, id regions.ReplicaID) *regions.PodState
 	return regions.FindPod(state, id)
 }
 
-// Expected returns the replicas that a cluster should have now: as many as the live spec.replicas of every StatefulSet, and
-// those that run on without a StatefulSet.
+// Expected returns the replicas that a cluster should have now: the live spec.replicas of every StatefulSet, plus orphaned pods.
 func Expected(state regions.ClusterState) []regions.ReplicaID {
 	n := 0
 	for _, set := range state.StatefulSets {
@@ -165,7 +159,7 @@ func Expected(state regions.ClusterState) []regions.ReplicaID {
 	return out
 }
 
-// Down returns the expected replicas that do not serve, whatever took them down.
+// Down returns the expected replicas that are not ready, for any reason.
 func Down(states []regions.ClusterState) map[regions.ReplicaID]bool {
 	down := map[regions.ReplicaID]bool{}
 	for _, state := range states {

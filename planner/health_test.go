@@ -79,7 +79,7 @@ func TestDown(t *testing.T) {
 			{ID: id(0), Phase: "Running", Ready: true},
 			{ID: id(1), Phase: "Running"},
 			{ID: id(2), Phase: "Running", Ready: true, Terminating: true},
-			{ID: id(4), Phase: "Running"}, // being scaled away: not expected any more
+			{ID: id(4), Phase: "Running"}, // being scaled down, so not counted
 		},
 	}
 	down := Down([]regions.ClusterState{state})
@@ -88,7 +88,7 @@ func TestDown(t *testing.T) {
 	}
 }
 
-// TestRevisionOf: of several equal revisions the controller takes the newest.
+// Of several identical revisions, the controller uses the newest.
 func TestRevisionOf(t *testing.T) {
 	template := func(image string) map[string]any { return map[string]any{"image": image} }
 	revisions := []regions.Revision{

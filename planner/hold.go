@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// RolloutManager is the field manager that alone owns the replica count and the partition.
+// RolloutManager is the field manager that is the only owner of the replica count and the partition.
 const RolloutManager = "quorate-rollout"
 
-// hold leaves the partition of every pool at its replica count, so that no change of the template moves pods unasked.
+// hold sets every pool's partition to its replica count, so that a template change restarts no pods by itself.
 func hold(pic *picture, d *draft) {
 	for _, p := range pic.pools() {
 		holdPool(pic, d, p)
 	}
 }
 
-// holdPool raises the partition once every replica of the pool is updated, unless the pool is held already.
+// holdPool pins the partition once every replica of the pool is updated, unless it is already pinned.
 func holdPool(pic *picture, d *draft, p *pool) {
 	if p.live == nil || p.leftAlone || d.held[p] {
 		return

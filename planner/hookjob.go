@@ -7,9 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// madeAnew reports whether an object that cannot be changed is deleted and created again: a Job that a Helm chart uses as a
-// hook. Helm itself deletes it before the hook runs (helm.sh, "Chart Hooks": before-hook-creation is the default of
-// hook-delete-policy).
+// madeAnew reports whether the object is a Helm hook Job with a changed immutable field, which is deleted and recreated. Helm does the
+// same before it runs the hook (helm.sh, "Chart Hooks": before-hook-creation is the default hook-delete-policy).
 func madeAnew(o regions.ObjectState) bool {
 	if o.Rejected == "" || o.Live == nil || !o.Ref.Is("Job") || len(immutableFields(o)) == 0 {
 		return false
@@ -21,7 +20,6 @@ func madeAnew(o regions.ObjectState) bool {
 	return hook != "" && (policy == "" || strings.Contains(policy, "before-hook-creation"))
 }
 
-// anew returns the site's objects that are deleted before they are applied.
 func anew(s *site) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, o := range s.objects {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestHookJobs: the Job of a Helm hook runs again if it is rendered differently; any other Job cannot change.
+// A change to any other Job is refused.
 func TestHookJobs(t *testing.T) {
 	t.Parallel()
 	job := func(image string, annotations map[string]any) map[string]any {

@@ -2,15 +2,15 @@ package planner
 
 import "slices"
 
-// identify records the database's own ID as soon as a serving replica can tell it. It may be missing from the records after a
-// crash, or if somebody else installed the database.
+// identify records the database ID if a ready replica can report it. The ID may be missing after a crash, or if quorate did not install
+// the database.
 func identify(pic *picture, d *draft) {
 	if !pic.mayHaveDatabaseID() && pic.canQueryDatabaseID() {
 		recordDatabase(pic, d)
 	}
 }
 
-// identifyLate does the same after everything else, if no replica could tell the ID before.
+// identifyLate records the ID after all other steps, if no replica could report it earlier.
 func identifyLate(pic *picture, d *draft) {
 	if !pic.mayHaveDatabaseID() && !pic.canQueryDatabaseID() {
 		recordDatabase(pic, d)
@@ -31,12 +31,11 @@ func (pic *picture) canQueryDatabaseID() bool {
 	return len(pic.slots) > 0 && pic.serves(pic.slots[0])
 }
 
-// recordDatabase has the init command tell the ID, if there is one: a replica that serves answers that the database is
-// initialised already. In a replica that does not serve, the command could found a second database, so the plan first waits for
-// slot 0.
+// recordDatabase gets the ID from the init command, if there is one: a ready replica reports that the database is already initialised. In
+// an unready replica the command could bootstrap a second database, so the plan first waits for seed 0.
 func recordDatabase(pic *picture, d *draft) {
 	if len(pic.slots) == 0 {
-		return // no replica at all
+		return // no replicas
 	}
 	if pic.Profile.Hooks.Init == nil {
 		recordID(pic, d, "the database is running, but no cluster has recorded its ID")
@@ -51,7 +50,7 @@ func recordDatabase(pic *picture, d *draft) {
 	initialise(pic, d, "Record the database ID", "the database is running, but no cluster has recorded its ID")
 }
 
-// recordID records the ID of a database that no command initialised. Its replicas tell the ID, and all must tell the same.
+// recordID records the ID of a database without an init command. All replicas must report the same ID.
 func recordID(pic *picture, d *draft, why string) {
 	if pic.Profile.Hooks.ClusterID == nil {
 		return

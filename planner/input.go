@@ -9,119 +9,117 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Input is everything that a plan is made from.
+// Input is everything from which a plan is built.
 type Input struct {
-	Topology *regions.Topology // valid: Parse returned no errors
+	Topology *regions.Topology // must be valid: Parse returned no errors
 	Profile  kustomize.Profile
-	// Desired has the built objects of each cluster, in the order of the build.
+	// Desired has each cluster's built objects, in build order.
 	Desired map[string][]map[string]any
 	// Observed has one entry for each cluster of the topology, in any order.
 	Observed []Observation
-	// Offline plans an installation from nothing; Observed is not used.
+	// Offline plans a first installation without contacting any cluster; Observed is ignored.
 	Offline bool
-	// ReadOnly: the clusters were only read, so Observed contains no dry runs.
+	// ReadOnly is set if Observed contains no dry runs.
 	ReadOnly bool
-	// ForceManagers are the field managers whose values may be overwritten, as named by the user.
+	// ForceManagers are the field managers whose values the user allows to be overwritten.
 	ForceManagers []string
-	// Replication has the rules by which the database places its voters, as the database reported them (ReadReplication). It is
-	// empty if the database was not asked or did not say.
+	// Replication has the replication rules that the database reported (see ReadReplication), if any.
 	Replication []regions.Replication
-	// Placing is how far the database has spread its data over the regions; nil: it was not asked (PlacementAsks).
+	// Placing is the progress of data placement across regions, or nil if it was not queried (see PlacementQuery).
 	Placing *regions.Placing
-	// OwnSecrets is what is known of the Secrets of a database of others that is about to spread.
+	// OwnSecrets describes the user-managed Secrets of an adopted database before a multi-region expansion.
 	OwnSecrets OwnSecrets
-	// Obstacles says, in sentences, what would keep an upgrade from being completed, as the database reported it (UpgradeAsks).
+	// Obstacles are the upgrade blockers that the database reported, as sentences (see UpgradeBlockerQueries).
 	Obstacles []string
-	// Rotation says which certificates people want replaced; empty: only those that are due.
+	// Rotation is the requested certificate rotation. If it is empty, only certificates that are due are issued.
 	Rotation Rotation
-	// CA is what is known about the certificate authority, if the plan depends on it (AsksCA).
+	// CA is set if the plan depends on the CA (see NeedsCAStatus).
 	CA CA
-	// NewCA: the operator allows a new certificate authority if only disks are left of the database.
+	// NewCA allows a new CA if only the database's volumes remain.
 	NewCA bool
-	// Without has the regions that people gave up for this run: it does not need their votes to get the lock.
+	// Without has the regions that the user excluded from the lock quorum for this run.
 	Without []string
-	// Returns has the regions whose evacuation does not count, because the plan is about ending or beginning it.
+	// Returns has the regions whose evacuation is ignored, because the plan evacuates or restores them.
 	Returns []string
-	// Rebuilt has the clusters that people say were rebuilt, each with the UID that people were shown. An empty UID stands for
-	// the cluster that answers now.
+	// Rebuilt has the clusters that the user declared rebuilt, each with the UID that the user was shown. An empty UID stands for the
+	// current one.
 	Rebuilt map[string]string
-	// Again: pod templates that a rollback left may run again.
+	// Again allows pod templates that were rolled back to be re-applied.
 	Again bool
-	// GoesBack: the plan is a rollback.
+	// GoesBack is set if the plan is a rollback.
 	GoesBack bool
-	// ExpectNodes: replicas may be restarted even if there is no node for them yet.
+	// ExpectNodes allows restarting replicas that no existing node could schedule.
 	ExpectNodes bool
-	// LoseDisk is the replica that a person named to start again with an empty disk; the plan then does nothing else. Zero: none.
+	// LoseDisk is the replica that the user asked to restart with an empty volume, if any. The plan then does nothing else.
 	LoseDisk regions.ReplicaID
-	// VolumesDenied are the clusters in which these credentials may not change volumes, if the plan gives up disks (Departing).
+	// VolumesDenied are the clusters in which the user may not modify PVs, if the plan retains volumes (see ReplicasToRemove).
 	VolumesDenied []string
-	// LeaveClaims: disks that are given up there may keep the names of their claims.
+	// LeaveClaims allows retained PVCs to keep their names where they cannot be renamed.
 	LeaveClaims bool
-	// Offers has what the clusters said whose volumes change (StorageAsks).
+	// Offers has the results of the storage checks in clusters whose volumes change (see VolumesToCheck).
 	Offers map[string]regions.StorageOffer
-	// NewDisks: no volume grows; the StatefulSets get the volume templates of the topology, for `quorate replace --all`.
+	// NewDisks updates the volumeClaimTemplates without expanding any PVC, in preparation for `quorate replace --all`.
 	NewDisks bool
-	// RestartToGrow: replicas may be restarted if their driver enlarges no volume that is mounted.
+	// RestartToGrow allows restarting replicas whose CSI driver does not support online expansion.
 	RestartToGrow bool
 	// AllowRemoval are the clusters from which the user allows replicas to be removed under scale-in protection.
 	AllowRemoval []string
-	// PromptsForRemoval: the caller prompts for the other clusters (Removal.Unconfirmed), so the plan is not refused for them.
+	// PromptsForRemoval is set if the caller prompts for the other clusters (Removal.Unconfirmed), so that the plan is not refused.
 	PromptsForRemoval bool
-	// GitOpsSuspended: the user confirms that Argo CD or Flux does not reconcile the StatefulSets during the run.
+	// GitOpsSuspended is the user's confirmation that Argo CD or Flux does not reconcile the StatefulSets during the run.
 	GitOpsSuspended bool
-	// DeclaredLost is the replica whose volume the user declares lost, so that it can be replaced without a quorum. Zero: none.
+	// DeclaredLost is the replica whose volume the user declared lost, if any. It can be replaced without a quorum.
 	DeclaredLost regions.ReplicaID
-	// SkipControllerChecks: the creation of a replacement's pod and PVCs is not checked. A dry run has the user's identity, so a policy
-	// that admits only the StatefulSet controller denies it.
+	// SkipControllerChecks skips the dry runs of a replacement's pod and PVCs. They use the user's identity, so a policy that admits only
+	// the StatefulSet controller denies them.
 	SkipControllerChecks bool
-	// SkipDataVolumeChecks: the user allows data directories that are not on a PVC, and updates that move them.
+	// SkipDataVolumeChecks allows data directories that are not on a PVC, and updates that move them.
 	SkipDataVolumeChecks bool
 	// CheckManifests refuses faults in Desired that the plan would introduce (docs/reference/manifest-checks.md). Every command sets it,
 	// except for the installation with which a simulation reproduces a running deployment.
 	CheckManifests bool
 	// ConfigMaps has, by cluster, the live objects that ConfigMapsToRead names, as far as they could be read.
 	ConfigMaps map[string][]map[string]any
-	// FindingSources says which patch or component causes a fault in the manifests, for messages. Its keys are opaque.
+	// FindingSources names the patch or component that causes each fault in the manifests, for messages. Its keys are opaque.
 	FindingSources map[string]string
 	// Prechecks has, by cluster, the results of dry-running the plan's destructive writes (WritesToPrecheck).
 	Prechecks map[string]regions.Precheck
-	// DataVersion is the version of the database's data, such as 26.2, if the database was asked for it (DowngradeAsks).
+	// DataVersion is the version of the database's data, such as 26.2, if it was queried (see DataVersionQuery).
 	DataVersion string
-	// Space is how large the data of the members is, as most clusters say, if the database was asked for it (SpaceAsks).
+	// Space has the members' data sizes according to a majority of clusters, if they were queried (see DataSizeQuery).
 	Space []answers.Space
-	// Backup is what is known about the latest backup, if rollout.requireBackup asks for one.
+	// Backup describes the latest backup, if rollout.requireBackup is set.
 	Backup Backup
-	// Former has the pod templates of the recorded topology. They are needed if pods run without a StatefulSet and nothing else
-	// tells which template they were made from (NeedsFormer).
+	// Former has the pod templates of the recorded topology. They are needed to recreate a missing StatefulSet if no ControllerRevision
+	// remains (see NeedsPreviousTemplates).
 	Former Templates
-	// FormerUntried: it is not known whether replicas ever ran well with Former. Replicas whose pods are gone too do not come
-	// back with it.
+	// FormerUntried is set if the templates in Former are not known to have worked. Replicas without a pod are then not recreated from
+	// them.
 	FormerUntried bool
-	// Room is what is known about the database's disks, if a region will be emptied or replicas are removed.
+	// Room describes the database's disk usage and load, if a region is evacuated or replicas are removed.
 	Room Room
 	// RemovalCheck is the result of the database's dry run, if members are removed or replaced (CheckRemoval).
 	RemovalCheck RemovalCheck
-	// Quorum is what the replicas said about the database's quorum, if they had to be asked (AsksQuorum).
+	// Quorum has the replicas' quorum reports, if they were queried (see ReplicasToQueryForQuorum).
 	Quorum []QuorumAnswer
 	// Now is the time at which the clusters were observed.
 	Now time.Time
-	// ReplicasAt says where the topology sets the replicas of a cluster, as file:line, for messages.
+	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.
 	ReplicasAt map[string]string
 }
 
-// Observation is what was seen of one cluster, or why nothing was.
+// Observation is the observed state of one cluster, or the reason why it could not be read.
 type Observation struct {
 	Cluster string
 	State   regions.ClusterState
 	Objects []regions.ObjectState
-	// Unreachable says why the cluster could not be asked. It is empty if the cluster answered.
+	// Unreachable is the reason why the cluster could not be read. It is empty for a reachable cluster.
 	Unreachable string
 }
 
-// notAsked is the reason given for a cluster without any observation.
 const notAsked = "the cluster was not contacted"
 
-// seen returns a cluster's observation. A cluster without one counts as unreachable, but an offline plan takes every cluster to be empty.
+// seen treats a cluster without an observation as unreachable. For an offline plan, every cluster is empty.
 func (in Input) seen(cluster string) Observation {
 	empty := Observation{Cluster: cluster, State: regions.ClusterState{Cluster: cluster}}
 	if in.Offline {
@@ -136,8 +134,7 @@ func (in Input) seen(cluster string) Observation {
 	return empty
 }
 
-// present returns the observations of the clusters that the plan does not leave alone. They are in the order of the topology,
-// so that nothing depends on who answered first.
+// present returns the observations of the available clusters in topology order, so that the plan is deterministic.
 func (in Input) present() []Observation {
 	if in.Offline {
 		return nil
@@ -151,10 +148,9 @@ func (in Input) present() []Observation {
 	return out
 }
 
-// Term returns what these clusters say about former runs.
+// Term returns the lock's current term according to the available clusters.
 func (in Input) Term() regions.Term { return regions.TermNow(in.Topology, in.states()) }
 
-// states returns the observed states of the clusters that are present.
 func (in Input) states() []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, o := range in.present() {
@@ -163,15 +159,15 @@ func (in Input) states() []regions.ClusterState {
 	return out
 }
 
-// forces returns the managers named by the user that own fields of the object with other values.
+// forces returns the field managers that the user named and that have conflicting values in the object.
 func (in Input) forces(o regions.ObjectState) []string {
 	return slices.DeleteFunc(conflictManagers(o.Conflicts), func(manager string) bool {
 		return !slices.Contains(in.ForceManagers, manager)
 	})
 }
 
-// databaseID returns the database's own ID that most records have.
+// databaseID returns the database ID in most of the state ConfigMaps.
 func (in Input) databaseID() string {
-	id, _ := regions.RecordedDatabase(in.states()) // the run finds out which ID is the real one
+	id, _ := regions.RecordedDatabase(in.states()) // the run determines the real ID
 	return id
 }

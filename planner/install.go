@@ -7,12 +7,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// install starts a database that has no data yet: region by region, until all replicas run and have names; then it initialises
-// the database once, and waits until all are ready. Before the initialisation nothing is promised, so replicas start together,
-// and a wrong template is replaced at once.
+// install starts a new database region by region, until all replicas run and have DNS records. It then initialises the database once and
+// waits until all replicas are ready. The survival goal does not apply before the initialisation, so replicas start together and outdated
+// pods are replaced at once.
 //
-// While a cluster does not answer, nobody knows whether it has data. Then no replica is deleted, none is started from the
-// silent region on, and nothing is initialised.
+// An unavailable cluster may have data. In that case no pod is deleted, neither that region nor any later one is started, and nothing is
+// initialised.
 func install(pic *picture, d *draft) {
 	if pic.incomplete() {
 		d.note("this plan does not initialise the database, because an unreachable cluster may already have one")
@@ -30,8 +30,8 @@ func install(pic *picture, d *draft) {
 	completeInstallation(pic, d)
 }
 
-// correctTemplate lets pods follow a corrected template before the database is initialised. Their controller would wait for
-// unready pods, and none can become ready yet, so the pods are deleted here.
+// correctTemplate deletes the pods that run an earlier template. Their controller would wait for them to become ready, which is
+// impossible before the initialisation.
 func correctTemplate(pic *picture, d *draft, p *pool) {
 	var outdated, ready []regions.ReplicaID
 	for _, ordinal := range p.outdated() {
@@ -55,7 +55,7 @@ func correctTemplate(pic *picture, d *draft, p *pool) {
 		Payload: Payload{Pool: p.name, Partition: new(int)},
 	}
 	if release.Disruptive() {
-		d.disrupt(release) // the controller replaces replicas that are ready, such as members of a static cluster
+		d.disrupt(release) // the controller replaces ready replicas, such as members of a static cluster
 	} else {
 		d.link(release)
 	}
@@ -67,7 +67,7 @@ func correctTemplate(pic *picture, d *draft, p *pool) {
 	})
 }
 
-// byRegion groups the sites by region, in rollout order.
+// byRegion preserves the rollout order.
 func byRegion(sites []*site) [][]*site {
 	var out [][]*site
 	for _, s := range sites {
@@ -80,7 +80,8 @@ func byRegion(sites []*site) [][]*site {
 	return out
 }
 
-// startRegion starts a region's clusters together, once the region before them runs and has names. The next steps wait for all of them.
+// startRegion starts a region's clusters in parallel, once the previous region runs and has DNS records. Later steps wait for all of
+// them.
 func startRegion(d *draft, region []*site) {
 	before := d.before()
 	var named []string
@@ -90,7 +91,7 @@ func startRegion(d *draft, region []*site) {
 	d.last = named
 }
 
-// startCluster scales the cluster's pools to their full size, and returns the step after which all replicas run and have names.
+// startCluster scales up the cluster's pools, and returns the step after which all replicas run and have DNS records.
 func startCluster(d *draft, s *site, before []string) string {
 	for _, p := range s.pools {
 		if p.replicas() < p.want {
@@ -118,8 +119,7 @@ func startPool(d *draft, p *pool) Step {
 	}
 	payload := Payload{Pool: p.name, Replicas: &want, Condition: ConditionRunning}
 	if p.live != nil {
-		// An earlier run may have lowered the partition of this StatefulSet to correct its template: new pods must not start
-		// with the old one.
+		// An earlier run may have changed this StatefulSet's template, and new pods must not start with the old one.
 		payload.Partition = new(int)
 		d.lowered[p] = true
 	}
@@ -151,10 +151,10 @@ func completeInstallation(pic *picture, d *draft) {
 	}
 }
 
-// initialise runs the profile's init hook in slot 0, whose replica never moves.
+// initialise runs the profile's init hook in seed 0, which is never reassigned.
 func initialise(pic *picture, d *draft, what, why string) {
 	if len(pic.slots) == 0 {
-		return // no replica at all
+		return // no replicas
 	}
 	slot := pic.slots[0]
 	d.link(Step{

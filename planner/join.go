@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// joinAll adds replicas to a database that has to be told of each new member.
+// joinAll adds replicas to a database in which each new member must be registered.
 func joinAll(pic *picture, d *draft) {
 	for r := range toAdd(pic, d, true) {
 		step := joinStep(r, fmt.Sprintf("replicas %d → %d; joins as a non-voting learner until it has caught up", r.ordinal, r.ordinal+1))
@@ -19,8 +19,8 @@ func joinAll(pic *picture, d *draft) {
 	}
 }
 
-// finishJoins lets in the replicas that are half in, those that the database expects first: it takes only one at a time. It returns
-// their number.
+// finishJoins completes interrupted joins and returns their number. Members that the database already lists go first, because it admits
+// only one at a time.
 func finishJoins(pic *picture, d *draft) int {
 	joining := pic.joining()
 	expected := func(r replica) int { return len(pic.members().Of(r.id())) }
@@ -48,7 +48,7 @@ func joinStep(r replica, why string) Step {
 	}
 }
 
-// refuseLeftClaims refuses to add a replica whose StatefulSet would start it with a disk that was given up.
+// refuseLeftClaims refuses to add a replica that would mount the retained PVC of a removed member.
 func refuseLeftClaims(pic *picture, d *draft, s *site) {
 	for _, kept := range s.state.Kept {
 		if !kept.Left {

@@ -2,80 +2,80 @@ package planner
 
 import "quorate.dev/quorate/regions"
 
-// Kind is what a step does. The set of kinds is closed, and part of the format of saved plans.
+// Kind is the type of a step. The set of kinds is closed, and is part of the saved plan format.
 type Kind string
 
-// The kinds of steps. The table below says what is true of each.
+// The step kinds. Their traits are in traitsTable.
 const (
 	KindNamespace   Kind = "namespace"   // create a namespace
 	KindApply       Kind = "apply"       // server-side apply of a cluster's objects
-	KindCredentials Kind = "credentials" // let the name server inside one cluster watch the others
+	KindCredentials Kind = "credentials" // give an in-cluster DNS server tokens for the other clusters
 	KindDNS         Kind = "dns"         // publish record changes
-	KindVerifyDNS   Kind = "verify-dns"  // the name servers answer rightly for every named replica
+	KindVerifyDNS   Kind = "verify-dns"  // wait until the DNS servers return the replicas' addresses
 	KindInit        Kind = "init"        // initialise the database, once
-	KindPartition   Kind = "partition"   // move a StatefulSet's partition: update one replica, or hold all
-	KindReplace     Kind = "replace"     // delete pods that are down, so that the controller creates them again
-	KindRestart     Kind = "restart"     // delete the pod of a replica that people want restarted
+	KindPartition   Kind = "partition"   // set a StatefulSet's partition: update one replica, or pin it
+	KindReplace     Kind = "replace"     // delete pods that are down, so that the controller recreates them
+	KindRestart     Kind = "restart"     // restart a replica at the user's request
 	KindWait        Kind = "wait"        // wait for replicas to be running or ready
-	KindProbe       Kind = "probe"       // the database's own health, over all clusters
-	KindSoak        Kind = "soak"        // stay healthy for a while
+	KindProbe       Kind = "probe"       // check database health in all clusters
+	KindSoak        Kind = "soak"        // check that all replicas stay ready for a duration
 	KindScale       Kind = "scale"       // raise a StatefulSet's replicas
 	KindRetire      Kind = "retire"      // delete objects that are no longer in the overlay
 	KindHook        Kind = "hook"        // run a hook; each hook has a row of its own
-	KindApprove     Kind = "approve"     // wait for somebody's approval
-	KindFault       Kind = "fault"       // break something, for a drill
-	KindHeal        Kind = "heal"        // end the fault
-	KindStop        Kind = "stop"        // delete StatefulSets, and wait until their replicas have ended
-	KindErase       Kind = "erase"       // delete the data, and what is needed to come back to it
-	KindLeave       Kind = "leave"       // end the replicas of a region in good order, and keep their disks
-	KindList        Kind = "list"        // write what replicas with empty disks are told: found the database, or stay out
-	KindJoin        Kind = "join"        // tell the database of a new member, start it, and give it its vote
-	KindRemove      Kind = "remove"      // take members out of the database; their pods stay
-	KindRecall      Kind = "recall"      // let members stay that were leaving
-	KindShrink      Kind = "shrink"      // lower a StatefulSet's replicas by one that is no member, and keep its disk aside
-	KindGiveUp      Kind = "give-up"     // put on record which member and which disk of a replica are replaced
-	KindDisk        Kind = "disk"        // keep a replica's disk aside, so that it gets an empty one
-	KindExpel       Kind = "expel"       // take the members of leaving clusters out of the database, where none of them runs
-	KindWithdraw    Kind = "withdraw"    // delete what quorate made in a cluster that leaves, but for its disks
-	KindForget      Kind = "forget"      // take that cluster off the records of the others
-	KindDiscard     Kind = "discard"     // delete disks that replicas have given up
-	KindReach       Kind = "reach"       // the replicas reach one another under the names that they are about to get
-	KindGrow        Kind = "grow"        // enlarge a volume, and wait until its file system has grown
-	KindRemount     Kind = "remount"     // restart a replica whose volumes grow only while they are not mounted
-	KindRemake      Kind = "remake"      // make a StatefulSet anew around its pods, with other volume templates
+	KindApprove     Kind = "approve"     // wait for an approval
+	KindFault       Kind = "fault"       // inject a drill's failure
+	KindHeal        Kind = "heal"        // recover from the injected failure
+	KindStop        Kind = "stop"        // delete StatefulSets, and wait for their pods to terminate
+	KindErase       Kind = "erase"       // delete the PVCs, certificates and state ConfigMap
+	KindLeave       Kind = "leave"       // stop a region's replicas gracefully, and keep their PVCs
+	KindList        Kind = "list"        // write the member list, which enables or disables bootstrap
+	KindJoin        Kind = "join"        // add a learner, start its pod, and promote it to voter
+	KindRemove      Kind = "remove"      // remove members from the database, but not their pods
+	KindRecall      Kind = "recall"      // cancel the removal of members
+	KindShrink      Kind = "shrink"      // delete the pod of a decommissioned member, and retain its PVC
+	KindGiveUp      Kind = "give-up"     // record which member and volume of a replica are replaced
+	KindDisk        Kind = "disk"        // retain a replica's volume, and give the replica an empty one
+	KindExpel       Kind = "expel"       // remove the members of removed clusters in which none runs
+	KindWithdraw    Kind = "withdraw"    // delete quorate's objects in a removed cluster, except its volumes
+	KindForget      Kind = "forget"      // delete a removed cluster from the other state ConfigMaps
+	KindDiscard     Kind = "discard"     // delete retained PVCs
+	KindReach       Kind = "reach"       // check that replicas reach each other by their new DNS names
+	KindGrow        Kind = "grow"        // expand a PVC, and wait for the file system resize
+	KindRemount     Kind = "remount"     // restart a replica whose volumes cannot be expanded online
+	KindRemake      Kind = "remake"      // recreate a StatefulSet without deleting its pods
 )
 
-// The hooks of a step.
+// The hooks of a KindHook step.
 const (
-	HookClusterID   = "clusterID"   // reads the database's own ID, and records it
-	HookReplication = "replication" // gives the data as many voters as the promises need
+	HookClusterID   = "clusterID"   // records the database ID
+	HookReplication = "replication" // raises the replication factor to survive.voters
 	// HookCertificates issues the certificates of a cluster's replicas.
 	HookCertificates = "certificates"
-	HookSettings     = "settings"  // changes settings of the database that nobody has set yet
-	HookHold         = "hold"      // keeps the data at the version that it has, so that an upgrade can be taken back
-	HookUpdated      = "updated"   // records when the last replica was updated, while the data is still kept at its version
-	HookFinalize     = "finalize"  // lets the data move to the version that all replicas run
-	HookEvacuated    = "evacuated" // records that the replicas of a region stay away
-	HookRestored     = "restored"  // records that they may come back
+	HookSettings     = "settings"  // configures unset database settings
+	HookHold         = "hold"      // pins the data version, so that an upgrade can be rolled back
+	HookUpdated      = "updated"   // records when the last replica was updated
+	HookFinalize     = "finalize"  // upgrades the data to the version that all replicas run
+	HookEvacuated    = "evacuated" // marks a region as evacuated
+	HookRestored     = "restored"  // marks a region as restored
 	HookRebuilt      = "rebuilt"   // records that a cluster was rebuilt
-	HookDisarm       = "disarm"    // has a database that was full take writes again
-	HookPlacement    = "placement" // waits until no range would lose its quorum with one region
-	HookReload       = "reload"    // has replicas read the certificates that people have renewed
+	HookDisarm       = "disarm"    // clears a quota or corruption alarm
+	HookPlacement    = "placement" // waits until every range tolerates the loss of a region
+	HookReload       = "reload"    // reloads certificates that the user has renewed
 	HookScaleIn      = "scaleIn"   // records the scale-in protection setting and the approved removal
-	// HookRestart records which pods are to be restarted, and HookRestarted that all of them are.
+	// HookRestart records which pods to restart, and HookRestarted marks the restart as complete.
 	HookRestart   = "restart"
 	HookRestarted = "restarted"
 )
 
 const comesBackNew = "a decommissioned member can rejoin only as a new member with an empty volume"
 
-// kinds has one row for each kind of step. If a kind has several, the first that fits the payload applies.
+// kinds has at least one row per step kind. The first row that matches the payload applies.
 var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindNamespace, needs: []need{needsObjects}, First: true},
 	{Kind: KindApply, only: func(p Payload) bool { return len(p.TakeOver) > 0 }, Overlay: true, Undo: undoTakeOver},
 	{Kind: KindApply, Overlay: true, Undo: undoChange},
 	{Kind: KindCredentials},
-	{Kind: KindDNS}, // no plan has it yet
+	{Kind: KindDNS}, // not used by any plan yet
 	{Kind: KindVerifyDNS},
 	{Kind: KindReach, needs: []need{needsTargets}, Serves: true},
 	{Kind: KindInit, needs: []need{needsTarget}, Everywhere: true, Initialises: true},
@@ -130,8 +130,8 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{
 		Kind: KindHook, Hook: HookRestarted, AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeRestarted,
 	},
-	{Kind: KindHook, needs: []need{needsHook}}, // of another version of quorate
-	{Kind: KindApprove},                        // no plan has it yet
+	{Kind: KindHook, needs: []need{needsHook}}, // a hook from another version of quorate
+	{Kind: KindApprove},                        // not used by any plan yet
 	{
 		Kind: KindFault, needs: []need{needsTargets, needsFault}, Replicas: Restarts, Calm: true, Backup: true, Rights: "drill",
 		News: regions.ChangeDrilled,

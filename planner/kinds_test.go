@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What cannot be undone is said once per reason, however many clusters it is done in.
+// Each irreversible effect is listed once, however many clusters it affects.
 func TestWhatCannotBeUndone(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -17,13 +17,13 @@ func TestWhatCannotBeUndone(t *testing.T) {
 	assert.Equal(t, len(planner.BuildDestroy(in, true).Final()), 1)
 	assert.Equal(t, len(planner.BuildDestroy(in, false).Final()), 0)
 	w.image = "B"
-	assert.Equal(t, len(planner.Build(w.input()).Final()), 1) // it makes the upgrade final
+	assert.Equal(t, len(planner.Build(w.input()).Final()), 1) // it finalizes the upgrade
 	plain := installed(t, deployment(t, "generic", "us: use1*3"))
 	plain.image = "B"
 	assert.Equal(t, len(planner.Build(plain.input()).Final()), 0)
 }
 
-// The way back to the former version is not said to be final, although its last step ends the time in which it was open.
+// A rollback to the previous version is not reported as irreversible, although its last step closes the rollback window.
 func TestWayBackIsNotFinal(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised, "rollout: {finalizeAfter: 72h}"), "v25.4.1")
@@ -37,7 +37,6 @@ func TestWayBackIsNotFinal(t *testing.T) {
 	assert.DeepEqual(t, back.Final(), []string(nil))
 }
 
-// A plan needs the rights for what it does beyond an apply.
 func TestRightsOfAPlan(t *testing.T) {
 	t.Parallel()
 	in := installed(t, deployment(t, "cockroachdb", three, promised)).input()

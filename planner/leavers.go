@@ -9,18 +9,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// LeaverView is a cluster that the topology's file no longer has, and that the plan takes out (decision 32).
+// LeaverView is a cluster that is no longer in the topology file, and that the plan removes (decision 32).
 type LeaverView struct {
 	Name   string `json:"name"`
 	Region string `json:"region"`
-	// Context and Namespace say where it is looked for, as the records of the others have them.
+	// Context and Namespace come from the other clusters' state ConfigMaps.
 	Context   string `json:"context"`
 	Namespace string `json:"namespace"`
-	// Untouched says why nothing is done in the cluster itself; it is not among the plan's clusters then.
+	// Untouched is the reason why the plan changes nothing in the cluster itself, if any. The cluster is then not in Plan.Clusters.
 	Untouched string `json:"untouched,omitempty"`
 }
 
-// Untouched returns the leaving clusters in which the plan does nothing.
+// Untouched returns the removed clusters in which the plan changes nothing.
 func (p *Plan) Untouched() []string {
 	var out []string
 	for _, l := range p.Leavers {
@@ -31,7 +31,7 @@ func (p *Plan) Untouched() []string {
 	return out
 }
 
-// Staying returns the input without the clusters that leave.
+// Staying returns the input without the clusters that are being removed.
 func Staying(in Input) Input { return narrowed(in, func(regions.Cluster) bool { return true }) }
 
 func narrowed(in Input, goes func(regions.Cluster) bool) Input {
@@ -43,16 +43,16 @@ func narrowed(in Input, goes func(regions.Cluster) bool) Input {
 	return in
 }
 
-// leaver is a cluster that leaves. It has a site, unless it is untouched.
+// leaver is a cluster that is being removed. It has a targetCluster unless it is untouched.
 type leaver struct {
 	LeaverView
-	// lost: it does not answer, and people have given it up. Whatever is there stays.
+	// lost is set if the cluster is unreachable, and evacuated or excluded by the user. Nothing is deleted in it.
 	lost bool
-	// evacuated: its replicas have to stay away, so that its members are down on purpose.
+	// evacuated is set if its members are down on purpose.
 	evacuated bool
 }
 
-// leaversOf returns the leaving clusters, and the input without those in which nothing is done.
+// leaversOf returns the clusters that are being removed, and the input without the untouched ones.
 func leaversOf(in Input) ([]leaver, Input) {
 	var out []leaver
 	for _, c := range regions.LeavingClusters(in.Topology) {
@@ -80,7 +80,7 @@ func (pic *picture) findCluster(cluster string) *site {
 	return nil
 }
 
-// forStaying lets operations see the deployment as it is once the leaving clusters are out.
+// forStaying wraps operations so that they see the deployment without the removed clusters.
 func forStaying(ops ...operation) []operation {
 	out := make([]operation, len(ops))
 	for i, op := range ops {
@@ -105,7 +105,6 @@ func (pic *picture) removedClustersHaveReplicas() bool {
 	return slices.ContainsFunc(pic.departing(), func(r replica) bool { return r.pool.site.leaves })
 }
 
-// listLeavers says which clusters leave, and where they are looked for.
 func listLeavers(pic *picture, d *draft) {
 	for _, l := range pic.leavers {
 		d.plan.Leavers = append(d.plan.Leavers, l.LeaverView)
@@ -116,13 +115,13 @@ func listLeavers(pic *picture, d *draft) {
 
 const codeDropped = "dropped-cluster"
 
-// refuseDroppedClusters refuses if the records know a cluster that the topology's file lacks, for plans that do not take it out.
+// refuseDroppedClusters refuses a plan that cannot remove clusters if the topology file lacks a recorded cluster.
 func refuseDroppedClusters(pic *picture, d *draft) {
 	refuseUnknownClusters(pic, d)
 	refuseLeavers(pic, d)
 }
 
-// refuseLeavers refuses to take replicas down while a cluster has not left.
+// refuseLeavers refuses to take replicas down until the removal of a cluster is complete.
 func refuseLeavers(pic *picture, d *draft) {
 	for _, l := range pic.leavers {
 		d.refuse(Refusal{
@@ -133,8 +132,8 @@ func refuseLeavers(pic *picture, d *draft) {
 	}
 }
 
-// refuseUnknownClusters refuses if most records know a cluster that the topology lacks and that no plan can take out: its replicas
-// would run on unmanaged. One that only some records know is noted.
+// refuseUnknownClusters refuses if a majority of state ConfigMaps list a cluster that the topology lacks and that no plan can remove,
+// because its replicas would be unmanaged. A cluster that only a minority lists gets a note.
 func refuseUnknownClusters(pic *picture, d *draft) {
 	dropped := regions.Dropped(pic.wide, pic.answers)
 	for _, name := range slices.Sorted(maps.Keys(dropped)) {
@@ -161,7 +160,7 @@ func refuseUnknownClusters(pic *picture, d *draft) {
 	}
 }
 
-// noteDropped names the clusters in which a plan that destroys the deployment leaves it: only those are touched that the file names.
+// noteDropped names the recorded clusters that a destroy skips because the topology file lacks them.
 func noteDropped(pic *picture, d *draft) {
 	for _, name := range slices.Sorted(maps.Keys(regions.Dropped(pic.wide, pic.answers))) {
 		d.note(fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology. Nothing is deleted in that cluster. "+
@@ -169,8 +168,8 @@ func noteDropped(pic *picture, d *draft) {
 	}
 }
 
-// Strangers returns the clusters that a record knows, although neither the topology nor most records do (regions.Dropped). A run that
-// was taking one off the records died, or somebody wrote it there. The next apply takes it off.
+// Strangers returns the clusters that one state ConfigMap lists, although neither the topology nor the majority does ([regions.Dropped]).
+// They come from an interrupted removal or a manual edit, and the next apply deletes them.
 func Strangers(t *regions.Topology, record regions.Record, dropped map[string]string) []string {
 	known := regions.ClusterNames(t)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(record.Clusters)), func(name string) bool {
@@ -179,12 +178,11 @@ func Strangers(t *regions.Topology, record regions.Record, dropped map[string]st
 	})
 }
 
-// putBack is what lets people do anything else while a cluster cannot leave.
 func putBack(clusters ...string) string {
 	return "add " + strings.Join(clusters, ", ") + " back to the topology"
 }
 
-// refuseLoosePods refuses a leaving cluster whose pods no StatefulSet would end.
+// refuseLoosePods refuses to remove a cluster with pods that no StatefulSet would terminate.
 func refuseLoosePods(_ *picture, d *draft, s *site) {
 	if i := slices.IndexFunc(s.state.Pods, func(pod regions.PodState) bool { return pod.Loose != nil && !pod.Terminating }); i >= 0 {
 		d.refuse(Refusal{
@@ -194,7 +192,7 @@ func refuseLoosePods(_ *picture, d *draft, s *site) {
 	}
 }
 
-// movedLeavers names the clusters that would be taken out now although the saved plan lets them stay.
+// movedLeavers returns the cluster removals that are not in the saved plan.
 func (s *Saved) movedLeavers(fresh *Plan) []Moved {
 	var out []Moved
 	for _, now := range fresh.Leavers {

@@ -15,7 +15,7 @@ import (
 
 const fourRegions = five + "; asia: ase1*2"
 
-// leaves wants a layout, and has the clusters that it lacks leave, as a session does.
+// leaves sets the desired layout and marks the clusters that it omits as removed, as a session does.
 func (c *crew) leaves(layout string, extra ...string) {
 	former := c.topology
 	c.wants(layout, extra...)
@@ -37,14 +37,14 @@ func (c *crew) leaves(layout string, extra ...string) {
 	}
 }
 
-// loses has the cluster of a region fall silent, and gives the region up.
+// loses makes a cluster unreachable and passes its region to --without.
 func (c *crew) loses(region, cluster string) {
 	c.clusters[cluster].unreachable = "no route"
 	first := c.wish
 	c.wish = func(in *planner.Input) { first(in); in.Without = []string{region} }
 }
 
-// empties takes everything of the deployment from a cluster, and its members from the database if they have left.
+// empties deletes the deployment from a cluster and, with membersRemoved, its members from the database.
 func (c *crew) empties(cluster string, left bool) {
 	k := c.clusters[cluster]
 	clear(k.sets)
@@ -156,7 +156,7 @@ func TestRefusedLeavers(t *testing.T) {
 	}
 }
 
-// Those that are down go first: that costs no vote.
+// Removing members that are already down does not reduce the quorum margin.
 func TestOneLeaverIsLostAndOneAnswers(t *testing.T) {
 	c := newCrew(t, "etcd", five+"; asia: ase1*1 ase2*1")
 	c.leaves(five)
@@ -166,7 +166,7 @@ func TestOneLeaverIsLostAndOneAnswers(t *testing.T) {
 	assert.Equal(t, course(t, p), "expel ase2/remove/bank-0 ase2/shrink/bank-0 ase1/forget ase2/withdraw ase2/forget")
 }
 
-// Anybody who may write in a namespace can put anything on the record there.
+// Anyone with write access to the namespace can add arbitrary objects to the inventory in the state ConfigMap.
 func TestWithdrawDeletesOnlyWhatIsItsOwn(t *testing.T) {
 	c := newCrew(t, "etcd", fourRegions)
 	c.leaves(five)
@@ -185,7 +185,7 @@ func TestWithdrawDeletesOnlyWhatIsItsOwn(t *testing.T) {
 	})
 }
 
-// A run that died while it took a cluster off the records leaves some that know it.
+// A run that crashed while unregistering a cluster leaves some state ConfigMaps that still list it.
 func TestLastRecordForgetsToo(t *testing.T) {
 	c := newCrew(t, "etcd", five)
 	c.clusters["usw1"].state.Record.Clusters["ase1"] = "uid-ase1"

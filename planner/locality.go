@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// checkLocality refuses if nodes lack the zone label: replicas would get an empty zone without any error.
+// checkLocality refuses if nodes lack the zone label, because replicas would silently get an empty availability zone.
 func checkLocality(pic *picture, d *draft, s *site) {
 	if sets := pic.previousLocalityStatefulSets(s); len(sets) > 0 {
 		refuseMovedLocality(pic, d, s, sets)
@@ -58,7 +58,7 @@ func checkVersion(d *draft, s *site) {
 	}
 }
 
-// checkZoneCopy refuses if the API server does not copy zones to pods: a server that is new enough may have the feature switched off.
+// checkZoneCopy refuses if the API server does not copy node zone labels to pods. Even a recent version may have the feature disabled.
 func checkZoneCopy(d *draft, s *site) {
 	state := s.state
 	switch {
@@ -78,7 +78,7 @@ func checkZoneCopy(d *draft, s *site) {
 	}
 }
 
-// otherLocality says what to write instead of podLabel.
+// otherLocality suggests an alternative to podLabel.
 func (s *site) otherLocality() string {
 	if s.state.Record.Exists || len(s.state.StatefulSets) > 0 {
 		return "set `locality.zone: none` in the topology"
@@ -99,7 +99,7 @@ func noteZones(d *draft, s *site) {
 	}
 }
 
-// noteZonesWithoutNodes notes zones without nodes: a StatefulSet that is pinned to one waits until it has a node.
+// noteZonesWithoutNodes warns that a StatefulSet stays Pending while its availability zone has no node.
 func noteZonesWithoutNodes(pic *picture, d *draft, s *site) {
 	if len(s.state.Nodes) == 0 {
 		d.note(s.name + ": cannot list nodes to verify that every availability zone has a node")

@@ -8,12 +8,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// dataReturns is how long the database may take to copy its data to an empty disk: enough for some terabytes over a slow line.
+// dataReturns is enough to copy several terabytes to an empty volume over a slow link.
 const dataReturns = 24 * time.Hour
 
-// loseDisk restarts the one replica that a person named, whose disk goes with its pod, and waits until its data is complete
-// again. It does nothing else: changes of the topology come with the next apply. If the disk is gone already, it only waits, so
-// the same command can finish after a crash.
+// loseDisk implements --discard-volume: it restarts the named replica, whose volume is lost with its pod, and waits until its data is
+// re-replicated. Topology changes wait for the next apply. If the volume is already gone it only waits, so the command can be re-run
+// after a crash.
 func loseDisk(pic *picture, d *draft) {
 	id := pic.LoseDisk
 	s, p := pic.poolOf(id)
@@ -59,7 +59,7 @@ func loseDisk(pic *picture, d *draft) {
 	checkData(pic, d, step.ID)
 }
 
-// poolOf finds the pool of a replica that its StatefulSet asks for.
+// poolOf returns the cluster and pool of a replica that is within its StatefulSet's spec.replicas, or in an unavailable cluster.
 func (pic *picture) poolOf(id regions.ReplicaID) (*site, *pool) {
 	if p := pic.findPool(id); p != nil && (p.site.away() || id.Ordinal < p.replicas()) {
 		return p.site, p
@@ -67,7 +67,7 @@ func (pic *picture) poolOf(id regions.ReplicaID) (*site, *pool) {
 	return nil, nil
 }
 
-// awaitData plans what is left to do once no disk of the replica is about to go.
+// awaitData plans the remaining steps once the replica has no volume at risk.
 func awaitData(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	if pic.incomplete() {
 		d.refuseAway(pic.away(), "", "cannot verify that the data is fully replicated: "+d.plan.whyAway())
@@ -93,7 +93,6 @@ func awaitData(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	checkData(pic, d, "recovered")
 }
 
-// checkData waits until the database has copied its data to an empty disk.
 func checkData(pic *picture, d *draft, after string) {
 	checkHealth(pic, d, after)
 	if last := len(d.plan.Steps) - 1; last >= 0 && d.plan.Steps[last].Traits().Gate {
@@ -104,10 +103,10 @@ func checkData(pic *picture, d *draft, after string) {
 	d.note("quorate has no replication check for this database: verify that the data is fully replicated before you discard another volume")
 }
 
-// refuseLosing refuses what is unsafe even if a person has named the replica.
+// refuseLosing refuses cases that are unsafe even though the user named the replica.
 func refuseLosing(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	kept := s.volumesToKeep([]regions.ReplicaID{id})
-	// If quorate may not read the volumes, it relies on the person who named the replica.
+	// Without permission to read PVs, quorate relies on the user.
 	deletes := slices.DeleteFunc(slices.Clone(regions.GoingClaims(s.state, id)), func(c regions.ClaimState) bool {
 		return c.Reclaim == "" || c.Kept()
 	})

@@ -74,7 +74,7 @@ func judgeFinding(pic *picture, d *draft, deployed deployedFaults, s *site, f ma
 	return findingRefused
 }
 
-// judgePlacement refuses weaker scheduling rules only if they cost the survival goal. A user's own base may never have had the rules.
+// judgePlacement refuses weaker scheduling rules only if they violate the survival goal. A user's own base may never have had the rules.
 func judgePlacement(pic *picture, d *draft, deployed deployedFaults, s *site, f manifest.Finding) findingVerdict {
 	ownBase := pic.Topology.Spec.Base != ""
 	switch {

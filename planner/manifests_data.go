@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseDataMoves refuses a change after which a replica would see another part of a PVC, or none, where its data is now.
+// refuseDataMoves refuses a change after which a replica's data directory would map to a different path on a PVC, or to no PVC.
 func refuseDataMoves(pic *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		moves := pic.dataDirectoryMoves(p)

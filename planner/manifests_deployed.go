@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// deployedFaults finds the faults of what runs now. They are computed on demand, since most manifests have none to compare.
+// deployedFaults computes the findings for the live objects. It does so on demand, because most manifests have no findings to compare.
 type deployedFaults struct {
 	pic    *picture
 	bySite map[*site][]manifest.Finding
@@ -31,8 +31,8 @@ func (c deployedFaults) in(s *site) []manifest.Finding {
 	return found
 }
 
-// deployedTopology returns the topology of the latest run, with which the live objects are compared: against the new one, a changed
-// storage.size would make them look overridden already. Without a usable record it returns the new one.
+// deployedTopology returns the topology of the latest run, to compare the live objects with: against the new one, a changed storage.size
+// would look like an existing override. It falls back to the new topology if none is recorded.
 func (pic *picture) deployedTopology(s *site) (*regions.Topology, regions.Cluster) {
 	if latest, found := regions.LatestTopology(pic.answers, pic.Now); found {
 		if t, problems := regions.Parse([]byte(latest.Text), "topology.yaml"); len(problems.Errors()) == 0 {

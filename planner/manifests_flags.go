@@ -14,7 +14,7 @@ func refuseDestructiveStarts(pic *picture, d *draft) {
 		return
 	}
 	applies := slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return s.Traits().Overlay })
-	partitions := map[*pool]int{} // the lowest that a step so far has set
+	partitions := map[*pool]int{} // the lowest partition set so far
 	checked := map[string]bool{}
 	for _, step := range d.plan.Steps {
 		traits := step.Traits()

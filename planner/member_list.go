@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// founds reports whether replicas with empty disks may found the database: nothing says that there is one, and wherever a replica
-// has begun, it did so under the founding list. A disk without that list may hold a database of which all records are lost.
+// founds reports whether replicas with empty volumes may bootstrap the database: no database is known to exist, and every cluster with
+// pods or PVCs has the bootstrap member list. A PVC without that list may hold a database whose state ConfigMaps are all lost.
 func (pic *picture) founds() bool {
 	if !pic.Topology.RunsListMembers() || pic.initialised || pic.incomplete() {
 		return false
@@ -21,10 +21,9 @@ func (pic *picture) founds() bool {
 	})
 }
 
-// begun reports whether any replica of the site has a pod or a disk.
 func (s *site) begun() bool { return len(s.state.Pods)+len(s.state.Claims) > 0 }
 
-// allReported reports whether every founder is known to have started: only then can none be locked out.
+// allReported must be true before bootstrap is disabled, or an initial member could be locked out.
 func (pic *picture) allReported(list *regions.MemberList) bool {
 	if members := pic.members(); members != nil {
 		return len(members.Unstarted()) == 0
@@ -32,7 +31,7 @@ func (pic *picture) allReported(list *regions.MemberList) bool {
 	return pic.initialised && !slices.ContainsFunc(list.Founders(), func(id regions.ReplicaID) bool { return !pic.serves(id) })
 }
 
-// members returns the database's own list of its members; nil if it is not known.
+// members returns the member list that the database reported, or nil if it is unknown.
 func (pic *picture) members() regions.DatabaseMembers {
 	if len(pic.answers) == 0 {
 		return nil
@@ -40,8 +39,8 @@ func (pic *picture) members() regions.DatabaseMembers {
 	return pic.answers[0].Members
 }
 
-// listsFirst closes lists that are open or missing before anything else: no pod starts without one, and an open one lets an empty
-// disk vote. A cluster without the namespace gets its list with its objects.
+// listsFirst closes open member lists and writes missing ones before any other step. No pod starts without a list, and an open list lets
+// a replica with an empty volume vote. A cluster without the namespace gets its list with its other objects.
 func listsFirst(pic *picture, d *draft) {
 	if pic.founds() {
 		return
@@ -57,7 +56,7 @@ func listsFirst(pic *picture, d *draft) {
 	d.beforeAll()
 }
 
-// listWithObjects adds the step that writes the site's list unless an earlier one does, and returns what comes next has to wait for.
+// listWithObjects writes the cluster's member list unless an earlier step does, and returns the dependency for the next step.
 func listWithObjects(pic *picture, d *draft, s *site, before string) string {
 	if step, due := listStep(pic, d, s); due {
 		return d.add(step, before)
@@ -65,8 +64,8 @@ func listWithObjects(pic *picture, d *draft, s *site, before string) string {
 	return before
 }
 
-// listStep returns the step that writes what the site's list has to say from the beginning of the run. It returns false if the list
-// says so already, or has to stay open for founders that have not started.
+// listStep returns the step that writes the member list that the cluster needs at the start of the run. It returns false if the list is
+// up to date, or must stay open for initial members that have not started.
 func listStep(pic *picture, d *draft, s *site) (Step, bool) {
 	list := s.state.MemberList
 	if !pic.Topology.RunsListMembers() || s.away() || d.listed[s] != "" || s.leaves && len(s.state.Pods) == 0 {
@@ -97,7 +96,7 @@ func closeStep(s *site, name string) Step {
 	}
 }
 
-// closeFounding closes the founding list in every cluster that still has it, once all founders have started.
+// closeFounding closes the bootstrap member list in every cluster that still has it, once all initial members have started.
 func closeFounding(pic *picture, d *draft) {
 	before, closed := d.before(), []string{}
 	for _, s := range pic.sites {
@@ -114,7 +113,8 @@ func closeFounding(pic *picture, d *draft) {
 	}
 }
 
-// refuseOtherFounders refuses another founding list once a replica has begun with the present one: the two would be two databases.
+// refuseOtherFounders refuses a different bootstrap member list once a replica has started with the current one, because that would
+// create two databases.
 func refuseOtherFounders(pic *picture, d *draft) {
 	if !pic.Topology.RunsListMembers() || pic.initialised || pic.incomplete() || !slices.ContainsFunc(pic.sites, (*site).begun) {
 		return
@@ -140,16 +140,15 @@ func refuseOtherFounders(pic *picture, d *draft) {
 	}
 }
 
-// dynamicLine is what a topology needs for members to come and go.
+// dynamicLine is the topology line that allows members to be added and removed.
 const dynamicLine = "`membership: " + regions.MembershipDynamic + "`"
 
-// readsList reports whether the newest template of the pool takes the members from the list that runs write.
 func (p *pool) readsList(deployment string) bool {
 	set := FindSet(p.site.state, p.name)
 	return set != nil && strings.Contains(fmt.Sprint(NewestTemplate(*set)), regions.MemberListName(deployment))
 }
 
-// offerDynamic offers that line if the plan restarts every replica anyway, and warns if the deployment has had it.
+// offerDynamic adds a note if the plan restarts every replica anyway, and warns if the plan reverts to static membership.
 func offerDynamic(pic *picture, d *draft) {
 	if pic.Topology.DeclaresMembers() && slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.readsList(d.plan.Deployment) }) {
 		d.note("this plan switches the database from " + dynamicLine + " back to a static member list. With a static list, replicas " +
@@ -164,8 +163,8 @@ func offerDynamic(pic *picture, d *draft) {
 	}
 }
 
-// StartsStatic reports whether a new pod of the replica would have a fixed list of members in its arguments, and ignore the list that
-// runs write.
+// StartsStatic reports whether the replica's next pod would have a static member list in its arguments, and ignore the member list
+// ConfigMap.
 func StartsStatic(profile kustomize.Profile, state regions.ClusterState, id regions.ReplicaID) bool {
 	set := FindSet(state, id.Pool)
 	if set == nil {
@@ -178,7 +177,6 @@ func StartsStatic(profile kustomize.Profile, state regions.ClusterState, id regi
 	})
 }
 
-// nextRevision returns the revision from which the replica's next pod is made.
 func nextRevision(set regions.StatefulSetState, id regions.ReplicaID) string {
 	if id.Ordinal < set.Partition || id.Ordinal >= set.Replicas {
 		return set.CurrentRevision

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ReadMembers reads what the profile's command for the list of members printed, and finds the replica of each member by its address. The
-// states tell of replicas that run under other names than the topology gives them.
+// ReadMembers parses the output of the profile's member list command, and matches members to replicas by address. The states identify
+// replicas whose hostnames differ from those in the topology.
 func ReadMembers(
 	t *regions.Topology, how kustomize.MemberTable, stdout string, states ...regions.ClusterState,
 ) (regions.DatabaseMembers, error) {
@@ -23,7 +23,7 @@ func ReadMembers(
 		if len(found) == 0 {
 			found = replicasCalled(t, clusters, m.Host)
 		}
-		if len(found) == 1 { // replicas of several clusters may share a name
+		if len(found) == 1 { // replicas in different clusters may share a hostname
 			members[i].Replica = found[0]
 		}
 	}
@@ -77,8 +77,8 @@ func MemberSources(how kustomize.Members, state regions.ClusterState, all []regi
 	return out
 }
 
-// replicasCalled returns the replicas to which the topology gives a name, whether it declares them or not. A member is given its address
-// before it restarts, so it may have the name in the zone under which it does not run yet, or any more.
+// replicasCalled returns the replicas, declared or not, to which the topology assigns a hostname. A member's address is updated before it
+// restarts, so it may be listed under a name in the DNS zone that its pod does not use.
 func replicasCalled(t *regions.Topology, clusters []string, host string) []regions.ReplicaID {
 	pod, _, _ := strings.Cut(host, ".")
 	var found []regions.ReplicaID
@@ -91,8 +91,8 @@ func replicasCalled(t *regions.Topology, clusters []string, host string) []regio
 	return found
 }
 
-// hostsEver returns the replicas of the user's own manifests by each name that a revision of their StatefulSet gives them. One that was
-// down as it got a new name is still looked for under the former one.
+// hostsEver indexes the replicas of the user's own manifests by the hostname in each revision of their StatefulSet. A replica that was
+// down during a rename is still listed under its previous hostname.
 func hostsEver(t *regions.Topology, states []regions.ClusterState) map[string][]regions.ReplicaID {
 	if t.Spec.Base == "" {
 		return nil
@@ -117,8 +117,8 @@ func hostsEver(t *regions.Topology, states []regions.ClusterState) map[string][]
 	return out
 }
 
-// WithMembers returns the observations with what the database says of its members: the list that most of the answers give, one
-// from each cluster. If there is no such list, nothing is known.
+// WithMembers returns the observations with the member list that a majority of the responses, one per cluster, agree on. Without a
+// majority it returns them unchanged.
 func WithMembers(observed []Observation, said []regions.DatabaseMembers) []Observation {
 	members, agreed := regions.AgreedMembers(said)
 	if !agreed {
@@ -133,7 +133,7 @@ func WithMembers(observed []Observation, said []regions.DatabaseMembers) []Obser
 	return out
 }
 
-// AsksMembers reports whether a plan depends on the database's own list of its members (WithMembers).
+// AsksMembers reports whether a plan depends on the database's member list (see WithMembers).
 func AsksMembers(in Input) bool {
 	states := in.states()
 	if in.Profile.Members.List == nil || !regions.HoldsData(in.Topology, states) {
@@ -143,8 +143,7 @@ func AsksMembers(in Input) bool {
 		len(regions.LeavingClusters(in.Topology)) > 0
 }
 
-// Departing returns the replicas that a plan for an apply would remove. It then depends on the room on the disks of the others
-// (Input.Room), and on the rights on volumes in their clusters (Input.VolumesDenied).
+// Departing returns the replicas that an apply would remove. If there are any, the plan needs Input.Room and Input.VolumesDenied.
 func Departing(in Input) []regions.ReplicaID {
 	return identities(newPicture(in).withMoves().departing())
 }

@@ -18,12 +18,12 @@ const (
 	dynamic = "membership: dynamic"
 )
 
-// crew is a world whose database lists its members, and a command for it.
+// crew is a fakeDeployment whose database reports its members, together with the command to plan.
 type crew struct {
 	*world
 	members regions.DatabaseMembers
 	wish    func(*planner.Input)
-	replace string // the replica; empty: an apply
+	replace string // the replica to replace; empty: plan an apply
 }
 
 func named(f fataler, text string) regions.ReplicaID {
@@ -34,7 +34,7 @@ func named(f fataler, text string) regions.ReplicaID {
 	return id
 }
 
-// newCrew installs a database. An etcd has a dynamic membership, with closed lists.
+// newCrew installs a database. etcd gets dynamic membership, with bootstrap disabled in its member lists.
 func newCrew(t *testing.T, profile, layout string) *crew {
 	t.Helper()
 	c := &crew{world: installed(t, deployment(t, profile, layout)), wish: func(*planner.Input) {}}
@@ -74,7 +74,7 @@ func (c *crew) member(replica string) *regions.DatabaseMember {
 	return &c.members[slices.IndexFunc(c.members, func(m regions.DatabaseMember) bool { return m.Replica.String() == replica })]
 }
 
-// moves puts on record that a run began to move a replica with its present member.
+// moves records that a run has started a membership change for a replica and its current member.
 func (c *crew) moves(replica string, kind regions.MoveKind) {
 	id := named(c, replica)
 	c.clusters[id.Cluster].state.Record.SetMove(regions.Move{Replica: id, Kind: kind, Members: c.members.Of(id).IDs()})
@@ -96,7 +96,7 @@ func (c *crew) plan() *planner.Plan {
 	return planner.Build(c.in())
 }
 
-// course returns the IDs of the steps that change something, and checks that each of them waits for the changes of members before it.
+// course returns the IDs of the steps that change something, and checks that each waits for earlier membership changes.
 func course(t *testing.T, p *planner.Plan) string {
 	t.Helper()
 	checkEncoding(t, p)
@@ -234,7 +234,7 @@ func TestRefusedMoves(t *testing.T) {
 		}},
 		{"the promise needs it", "breaks-promise", "cockroachdb", func(c *crew) {
 			c.wants("us: use1*2; west: usw1*1; eu: euw1*2", "survive: {failure: region}")
-			c.image = "B" // the new replica comes after the update, and so after the removal
+			c.image = "B" // the replica is added after the update, and so after the removal
 		}},
 		{"another one is half in", "members-moving", "etcd", func(c *crew) {
 			c.replace = "euw1/bank-0"
@@ -262,7 +262,6 @@ func TestRefusedMoves(t *testing.T) {
 	golden.Assert(t, said.String(), "refusals-members.golden")
 }
 
-// Nobody restarts while a member is half out, and nothing is updated before it is gone.
 func TestNothingRestartsBesideARemoval(t *testing.T) {
 	c := newCrew(t, "cockroachdb", three)
 	c.wants("us: use1*2; west: usw1*3; eu: euw1*3")
@@ -276,7 +275,6 @@ func TestNothingRestartsBesideARemoval(t *testing.T) {
 	}
 }
 
-// Replicas may found a database only where nothing can be left of one.
 func TestWhoMayFound(t *testing.T) {
 	for name, tt := range map[string]struct {
 		edit   func(*crew)
@@ -299,7 +297,6 @@ func TestWhoMayFound(t *testing.T) {
 	}
 }
 
-// A saved plan removes nobody whom its readers have not seen go.
 func TestSavedPlanRemovesOnlyWhatItShows(t *testing.T) {
 	c := newCrew(t, "cockroachdb", three)
 	saved := planner.Save(c.plan(), c.in())

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The history tells what a run does with members, also where an earlier one has done half of it.
+// The history records a run's membership changes, including those that an earlier run started.
 func TestWhatMovesChange(t *testing.T) {
 	t.Parallel()
 	for want, tt := range map[string]struct {
@@ -35,7 +35,7 @@ func TestWhatMovesChange(t *testing.T) {
 	}
 }
 
-// A plan that leaves a member out says until when, and does not count it among those that start.
+// The plan says what the member is waiting for, and does not count it as added.
 func TestAMemberThatStaysOutIsNamed(t *testing.T) {
 	t.Parallel()
 	c := newCrew(t, "etcd", static)

@@ -6,27 +6,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// moves are the replicas of a pool whose membership an apply changes, or cannot mend.
+// moves has the ordinals of a pool whose membership an apply changes, or cannot repair.
 type moves struct {
-	// departs are the ordinals that leave for good, the highest first.
+	// departs are removed permanently, highest first.
 	departs []int
-	// recalls were leaving, or about to be replaced, and stay after all.
+	// recalls have an unfinished removal or replacement that is cancelled.
 	recalls []int
-	// stale have a recorded move that matches nothing in the database or the cluster. They are recalled too, which clears it.
+	// stale have a recorded change that matches nothing in the database or the cluster. They are cancelled too, which clears it.
 	stale []int
-	// joins are half in: the database expects them, or their pods run without being members.
+	// joins have an unfinished join: the database expects them, or their pods run without being members.
 	joins []int
-	// out are members that only `quorate replace` brings back, each with the reason.
+	// out has the members that only `quorate replace` can recover, each with the reason.
 	out map[int]string
 }
 
-// canMove reports whether members can leave the database.
 func (pic *picture) canMove() bool {
 	return pic.Profile.Members.CanRemove() && !pic.Topology.DeclaresMembers()
 }
 
-// withMoves finds out which members come and go, and takes those that leave out of their pools: all other operations then see the
-// pools as they will be without them. While the database spreads they stay in, since they are updated too.
+// withMoves determines the membership changes, and drops the removed replicas from their pools, so that other operations see the pools at
+// their final size. During a multi-region expansion they stay, because they are updated too.
 func (pic *picture) withMoves() *picture {
 	pic.spreading = pic.isExpandingRegions()
 	for _, p := range pic.pools() {
@@ -43,14 +42,14 @@ func (pic *picture) withMoves() *picture {
 	return pic
 }
 
-// scaledUpByHand reports whether somebody has given the StatefulSet more replicas than the topology has, perhaps in an emergency.
+// scaledUpByHand reports whether the StatefulSet was scaled beyond the topology outside quorate, perhaps in an emergency.
 func (p *pool) scaledUpByHand() bool {
 	state := p.site.state
 	return p.want < p.members && p.replicas() == p.members && p.byHand() &&
 		!slices.ContainsFunc(regions.Moving(state), func(m regions.Move) bool { return !isActiveMember(state.Members, m.Replica) })
 }
 
-// move returns the unfinished move of a replica; nil if it has none.
+// move returns a replica's unfinished membership change, or nil.
 func (p *pool) move(ordinal int) *regions.Move {
 	if m := p.site.state.Record.MoveOf(p.id(ordinal)); m != nil && !m.Ended && !slices.Contains(p.stale, ordinal) {
 		return m
@@ -58,14 +57,13 @@ func (p *pool) move(ordinal int) *regions.Move {
 	return nil
 }
 
-// moving returns the unfinished moves of the pool.
 func (p *pool) moving() []regions.Move {
 	return slices.DeleteFunc(regions.Moving(p.site.state), func(m regions.Move) bool {
 		return m.Replica.Pool != p.name || !m.Replica.Possible()
 	})
 }
 
-// findStaleMoves finds the recorded moves that no step could finish. They would otherwise block other commands for good.
+// findStaleMoves finds recorded changes that no step could finish, and that would block other commands permanently.
 func (p *pool) findStaleMoves(pic *picture) {
 	for _, m := range p.moving() {
 		if p.isStaleMove(pic, m) {
@@ -79,7 +77,7 @@ func (p *pool) isStaleMove(pic *picture, m regions.Move) bool {
 	ordinal, listed := m.Replica.Ordinal, members.Of(m.Replica)
 	unaddressed := slices.ContainsFunc(members.Among(m.Members), func(m regions.DatabaseMember) bool { return m.Address == "" })
 	switch {
-	case m.Kind == regions.MoveJoins && !pic.Topology.RunsListMembers(): // runs record no joins for this database
+	case m.Kind == regions.MoveJoins && !pic.Topology.RunsListMembers(): // no joins are recorded for this database
 		return true
 	case members == nil || unaddressed:
 		return false
@@ -92,8 +90,8 @@ func (p *pool) isStaleMove(pic *picture, m regions.Move) bool {
 		isActiveMember(members, m.Replica)
 }
 
-// findDepartures takes the highest ordinals out of the pool. A member that is gone cannot come back, whatever the topology says by
-// now: it leaves, and so do those above it, before new ones take their places.
+// findDepartures removes the highest ordinals from the pool. A member that has already left the database cannot return, whatever the
+// topology says: it and all higher ordinals are removed before new replicas take their place.
 func (p *pool) findDepartures(pic *picture) {
 	all, stay := p.members, p.want
 	for _, m := range p.moving() {
@@ -116,7 +114,7 @@ func (p *pool) findDepartures(pic *picture) {
 	}
 }
 
-// resize lets the pool look as if it never had more than so many replicas.
+// resize makes the pool look as if it never had more than n replicas.
 func (p *pool) resize(n int) {
 	p.members, p.created = min(p.members, n), min(p.created, n)
 	if p.live != nil {
@@ -126,8 +124,8 @@ func (p *pool) resize(n int) {
 	}
 }
 
-// isGone reports whether the member of a move has left the database. A move is one cluster's claim, so it can name more members but
-// never hide one that the database lists for the replica. Without a member list, only a deleted PVC shows that the member is gone.
+// isGone reports whether the member of a change has left the database. The change comes from a single cluster, so it may name more
+// members, but never hides one that the database lists for the replica. Without a member list, only a deleted PVC proves the removal.
 func (pic *picture) isGone(m regions.Move) bool {
 	members, state := pic.members(), pic.findCluster(m.Replica.Cluster).state
 	hasOldVolume := slices.ContainsFunc(m.Disks, func(disk regions.GivenUp) bool { c := disk.In(state); return c != nil && !c.Terminating })
@@ -144,7 +142,7 @@ func isActiveMember(members regions.DatabaseMembers, id regions.ReplicaID) bool 
 	return slices.ContainsFunc(members.Of(id), func(m regions.DatabaseMember) bool { return m.Live && !m.Leaving && !m.Learner })
 }
 
-// findRecalls finds the moves that can be taken back: the replica is wanted, and has its member and its disk.
+// findRecalls finds the changes that can be cancelled: the replica is in the topology, and still has its member and its volume.
 func (p *pool) findRecalls(pic *picture) {
 	for _, m := range p.moving() {
 		ordinal := m.Replica.Ordinal
@@ -161,14 +159,14 @@ func (p *pool) findRecalls(pic *picture) {
 	}
 }
 
-// untouched reports whether a replica that was to be replaced still serves with the member and the disks that were to go.
+// untouched reports whether a replica marked for replacement is still ready with its old member and volumes.
 func (p *pool) untouched(pic *picture, m regions.Move) bool {
 	goes := func(disk regions.GivenUp) bool { c := disk.In(p.site.state); return c == nil || c.Terminating }
 	return p.serves(m.Replica.Ordinal) && len(m.Disks) > 0 && !slices.ContainsFunc(m.Disks, goes) &&
 		(pic.Profile.Members.List == nil || pic.members() != nil && !pic.isGone(m))
 }
 
-// staysOut counts the replicas that the StatefulSet lacks, and that the plan does not start.
+// staysOut counts the replicas above spec.replicas that the plan does not start.
 func (p *pool) staysOut() int {
 	n := 0
 	for ordinal := range p.out {
@@ -186,7 +184,7 @@ func (p *pool) keepOut(ordinal int, why string) {
 	p.out[ordinal] = why
 }
 
-// findOutsiders finds the replicas of a database with a list of members that would not get in just by being started.
+// findOutsiders finds the replicas that would not join just by being started, if the database has dynamic membership.
 func (p *pool) findOutsiders(pic *picture) {
 	if !pic.Topology.RunsListMembers() {
 		return
@@ -204,11 +202,11 @@ func (p *pool) findOutsiders(pic *picture) {
 		}
 	}
 	if _, lacks := p.out[p.members-1]; lacks {
-		p.resize(p.created) // nothing starts it
+		p.resize(p.created) // no step starts it
 	}
 }
 
-// halfIn notes that a replica is about to join. From here on it counts among the pool's replicas.
+// halfIn counts a joining replica as part of the pool from now on.
 func (p *pool) halfIn(ordinal int) {
 	p.joins, p.members = append(p.joins, ordinal), max(p.members, ordinal+1)
 	if p.live != nil && p.live.Replicas == ordinal {
@@ -218,12 +216,11 @@ func (p *pool) halfIn(ordinal int) {
 	}
 }
 
-// stillFounds reports whether the replica is a founder that has never run, and may still start as one.
+// stillFounds reports whether the replica is in the bootstrap member list and has never run.
 func (p *pool) stillFounds(ordinal int, listed regions.DatabaseMembers) bool {
 	return slices.Contains(p.site.state.MemberList.Founders(), p.id(ordinal)) && (len(listed) == 0 || !listed[0].Started)
 }
 
-// replicasOf returns some replicas of every pool.
 func (pic *picture) replicasOf(ordinals func(*pool) []int) []replica {
 	var out []replica
 	for _, p := range pic.pools() {
@@ -257,7 +254,7 @@ func identities(replicas []replica) []regions.ReplicaID {
 	return out
 }
 
-// regroup notes that members have come or gone, and returns what may fail afterwards.
+// regroup updates the simulated membership, and returns the fault tolerance afterwards.
 func (d *draft) regroup(pic *picture, come, leave []regions.ReplicaID) *regions.Exposure {
 	layout := &d.members.Layout
 	layout.Members = slices.DeleteFunc(slices.Clone(layout.Members), func(m regions.Member) bool { return slices.Contains(leave, m.ID) })
@@ -266,7 +263,7 @@ func (d *draft) regroup(pic *picture, come, leave []regions.ReplicaID) *regions.
 			layout.Members = append(layout.Members, pic.declared(id))
 		}
 	}
-	if layout.Model == regions.ModelQuorumGroup { // the number of voters that the database told is outdated
+	if layout.Model == regions.ModelQuorumGroup { // the voter count that the database reported no longer applies
 		layout.Replication, d.plan.Promise.Replication = nil, nil
 	}
 	d.recovered(slices.Concat(come, leave)...)
@@ -274,7 +271,7 @@ func (d *draft) regroup(pic *picture, come, leave []regions.ReplicaID) *regions.
 	return &exposure
 }
 
-// declared returns the place of a replica that does not run yet.
+// declared returns the declared placement of a replica that does not run yet.
 func (pic *picture) declared(id regions.ReplicaID) regions.Member {
 	members := regions.DeclaredLayout(pic.Topology).Members
 	if i := slices.IndexFunc(members, func(m regions.Member) bool { return m.ID == id }); i >= 0 {
@@ -283,7 +280,7 @@ func (pic *picture) declared(id regions.ReplicaID) regions.Member {
 	return regions.Member{ID: id, Region: pic.Topology.RegionOf(id.Cluster)}
 }
 
-// inRegion counts the members of a region at this point of the plan.
+// inRegion counts at this point of the plan.
 func (d *draft) inRegion(region string) int {
 	n := 0
 	for _, m := range d.members.Layout.Members {

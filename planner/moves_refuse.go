@@ -6,10 +6,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// codeMoving is the code of the refusal while a member is joining, leaving or being replaced.
 const codeMoving = "members-moving"
 
-// refuseMoving refuses to take replicas down while a member is joining, leaving or being replaced.
+// refuseMoving refuses to take replicas down while a member is being added, removed or replaced.
 func refuseMoving(pic *picture, d *draft) {
 	if moves := regions.Moving(pic.answers...); len(moves) > 0 {
 		d.refuse(movingRefusal(moves[0]))

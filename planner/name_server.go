@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// startNameServers lets the name servers inside the clusters watch one another once their objects are in every cluster. It then
-// waits for those that change or that lack something, since all later steps need names.
+// startNameServers gives the in-cluster DNS servers access to the other clusters once all objects are applied. It then waits for the
+// servers that change or are unhealthy, because all later steps need DNS.
 func startNameServers(pic *picture, d *draft) {
 	if pic.Topology.NameServerInCluster() == nil {
 		return
@@ -36,9 +36,9 @@ func startNameServers(pic *picture, d *draft) {
 	}
 }
 
-// giveCredentials gives the name servers what they need to watch the other clusters, and returns the IDs of these steps.
+// giveCredentials adds the steps that issue tokens for watching the other clusters, and returns their IDs.
 func giveCredentials(pic *picture, d *draft) []string {
-	var states []regions.ClusterState // of empty clusters too, if the plan is offline
+	var states []regions.ClusterState // includes the empty clusters of an offline plan
 	for _, s := range pic.sites {
 		if s.absent == Silent {
 			d.note(fmt.Sprintf("cluster %s is unreachable, so quorate cannot check the ServiceAccount tokens of its DNS server, or the "+
@@ -59,8 +59,8 @@ func giveCredentials(pic *picture, d *draft) []string {
 	return out
 }
 
-// startNameServer creates the name server's Deployment if there is none, once its credentials are in place: a kubelet takes
-// about a minute to bring a Secret into a pod that runs already. It returns the step's ID, or nothing.
+// startNameServer creates a missing Deployment only after its credentials, because a kubelet takes about a minute to update a Secret in a
+// running pod. It returns the step's ID, if any.
 func startNameServer(d *draft, s *site, before []string) []string {
 	if s.away() {
 		return nil
@@ -76,7 +76,6 @@ func startNameServer(d *draft, s *site, before []string) []string {
 	}, before...)}
 }
 
-// startsNameServer reports whether an object is the Deployment of a name server that does not exist yet.
 func startsNameServer(s *site, ref regions.ObjectRef) bool {
 	if !ref.Is("Deployment") || s.state.Authority != nil && s.state.Authority.Exists {
 		return false
@@ -84,8 +83,8 @@ func startsNameServer(s *site, ref regions.ObjectRef) bool {
 	return slices.ContainsFunc(s.desired, func(object map[string]any) bool { return RefOf(object) == ref && ofNameServer(object) })
 }
 
-// mustAnswer says why the plan waits for the name server of a cluster. It is empty if the plan does not. A name server with
-// only some of its replicas ready answers all the same, and repairs of the database must not wait for the others.
+// mustAnswer returns why the plan waits for a cluster's DNS server, or "". A partly ready server still responds, so database repairs do
+// not wait for its other replicas.
 func mustAnswer(pic *picture, d *draft, s *site) string {
 	switch {
 	case s.away():
@@ -103,7 +102,6 @@ func mustAnswer(pic *picture, d *draft, s *site) string {
 	return ""
 }
 
-// nameServerChanges reports whether an object of the name server is created or changed in this cluster.
 func nameServerChanges(d *draft, s *site) bool {
 	return slices.ContainsFunc(d.plan.Objects, func(c ObjectChange) bool {
 		return c.Cluster == s.name && (c.Action == ActionCreate || c.Action == ActionUpdate) &&
@@ -113,7 +111,6 @@ func nameServerChanges(d *draft, s *site) bool {
 	})
 }
 
-// ofNameServer recognises the name server's objects by their label.
 func ofNameServer(object map[string]any) bool {
 	metadata, _ := object["metadata"].(map[string]any)
 	labels, _ := metadata["labels"].(map[string]any)

@@ -9,13 +9,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Host returns the name under which the database knows a replica, without a final dot.
+// Host returns the hostname that the topology assigns to a replica, without a trailing dot.
 func Host(t *regions.Topology, id regions.ReplicaID) string {
 	return cmp.Or(t.HostOf(id), strings.TrimSuffix(dns.ReplicaName(t, id), "."))
 }
 
-// Away returns the hosts of the replicas that are not known to serve: those that are down, evacuated, or in a cluster that does
-// not answer.
+// Away returns the hostnames of the replicas that are down, evacuated, or in an unreachable cluster.
 func Away(t *regions.Topology, states []regions.ClusterState) []string {
 	up := map[regions.ReplicaID]bool{}
 	for _, state := range states {
@@ -32,8 +31,8 @@ func Away(t *regions.Topology, states []regions.ClusterState) []string {
 	return out
 }
 
-// HostsNow returns the names under which the database knows the running replicas of a cluster. While an update changes their
-// names, replicas that are not updated yet have their former ones.
+// HostsNow returns the hostnames that a cluster's replicas advertise now. During a rename, replicas that are not updated yet have their
+// previous hostnames.
 func HostsNow(t *regions.Topology, state regions.ClusterState) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	for _, a := range advertisedNow(t, state) {
@@ -45,7 +44,7 @@ func HostsNow(t *regions.Topology, state regions.ClusterState) map[regions.Repli
 	return out
 }
 
-// HostNow returns the name under which the database knows one replica now.
+// HostNow returns the hostname that one replica advertises now.
 func HostNow(t *regions.Topology, state regions.ClusterState, id regions.ReplicaID) string {
 	return cmp.Or(HostsNow(t, state)[id], Host(t, id))
 }
@@ -54,7 +53,7 @@ func (pic *picture) currentHostname(id regions.ReplicaID) string {
 	return HostNow(pic.Topology, pic.seen(id.Cluster).State, id)
 }
 
-// HostIn does the same from the replica's pod alone.
+// HostIn returns a replica's current hostname, using only its pod.
 func HostIn(t *regions.Topology, id regions.ReplicaID, pod map[string]any) string {
 	c, _ := t.ClusterByName(id.Cluster)
 	if a := advertisedBy(t, c, pod, textAt(pod, "spec.subdomain"))(id); len(a.addresses) == 1 {
@@ -63,8 +62,8 @@ func HostIn(t *regions.Topology, id regions.ReplicaID, pod map[string]any) strin
 	return Host(t, id)
 }
 
-// listNames lists the names of new replicas and of those that leave, sorted, and the servers that a run writes them to. A replica
-// whose pod is only gone for a while keeps its name.
+// listNames lists the records of added and removed replicas, sorted, and the servers that a run writes them to. A replica whose pod is
+// temporarily missing keeps its record.
 func listNames(pic *picture, d *draft) {
 	t, names := pic.Topology, &d.plan.DNS
 	for _, p := range pic.pools() {
@@ -86,8 +85,7 @@ func listNames(pic *picture, d *draft) {
 		}
 	}
 	slices.SortStableFunc(names.Changes, func(a, b dns.Change) int { return strings.Compare(a.Name, b.Name) })
-	// The database's health check relies on these servers, or on others that copy from them, so their records must be right
-	// while the run lasts.
+	// The health check relies on these servers or their secondaries, so their records must be correct throughout the run.
 	for _, primary := range t.Updated() {
 		if !slices.Contains(names.Primaries, primary.Server) {
 			names.Primaries = append(names.Primaries, primary.Server)

@@ -5,14 +5,13 @@ import (
 	"slices"
 )
 
-// namespaceGoes reports whether the cluster's namespace is being deleted, whether its region is evacuated or not. Kubernetes
-// never takes a deletion back, and creates nothing in such a namespace.
+// namespaceGoes also applies to evacuated clusters. The deletion cannot be cancelled, and nothing can be created in such a namespace.
 func (s *site) namespaceGoes() bool {
 	return s.answer.Unreachable == "" && s.answer.State.NamespaceTerminating
 }
 
 func (s *site) goesText() string {
-	if s.destroyed { // mostly an earlier destroy has deleted it
+	if s.destroyed { // usually by an earlier destroy
 		return fmt.Sprintf("%s: namespace %s and all objects in it are being deleted", s.name, s.answer.State.Namespace)
 	}
 	left := "its replicas are already deleted"
@@ -24,12 +23,12 @@ func (s *site) goesText() string {
 		s.answer.State.Namespace, left)
 }
 
-// NamespacesGoing returns the clusters whose namespace is being deleted, in the plan's order.
+// NamespacesGoing returns the clusters whose namespace is being deleted, in plan order.
 func (p *Plan) NamespacesGoing() []string {
 	return p.names(func(c ClusterView) bool { return c.NamespaceGoes })
 }
 
-// Mute returns the clusters that did not answer although they should have.
+// Mute returns the clusters that are unreachable and not evacuated.
 func (p *Plan) Mute() []string {
 	return slices.DeleteFunc(p.Unreachable(), func(name string) bool { return slices.Contains(p.NamespacesGoing(), name) })
 }

@@ -2,7 +2,7 @@ package planner
 
 import "slices"
 
-// need names what a step's payload lacks of something that it must contain, or nothing.
+// need returns the name of a required field that the payload lacks, or "".
 type need func(Payload) string
 
 func needsPool(p Payload) string      { return named("pool", p.Pool == "") }
@@ -25,7 +25,6 @@ func named(name string, lacking bool) string {
 	return ""
 }
 
-// lacks names what the payload lacks although the step's kind needs it, or nothing.
 func (s Step) lacks() string {
 	for _, need := range s.Traits().needs {
 		if name := need(s.Payload); name != "" {

@@ -9,8 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// noteSets notes facts about StatefulSets that no step shows: why there is an update although no object changes, and which
-// partitions are released.
 func noteSets(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		noteUnfinished(d, s)
@@ -18,8 +16,7 @@ func noteSets(pic *picture, d *draft) {
 	}
 }
 
-// noteUnfinished notes a template that is in the cluster already but does not run in every replica. The plan rolls it out
-// although no object changes, so readers would not see where the update comes from.
+// noteUnfinished explains why a plan updates replicas although no object changes: the template is applied but not rolled out.
 func noteUnfinished(d *draft, s *site) {
 	for _, p := range s.pools {
 		if p.live == nil || p.templateChanged || len(p.outdated()) == 0 {
@@ -31,7 +28,7 @@ func noteUnfinished(d *draft, s *site) {
 	}
 }
 
-// noteReleased notes which released pools the plan leaves to their controllers, and which ones it holds again.
+// noteReleased notes which released partitions stay released, and which the plan pins again.
 func noteReleased(d *draft, s *site) {
 	for _, p := range s.pools {
 		switch {
@@ -46,9 +43,8 @@ func noteReleased(d *draft, s *site) {
 	}
 }
 
-// noteOrdered warns, before anything is installed, of StatefulSets whose controller starts a replica only once the one before
-// is ready (podManagementPolicy OrderedReady, the default). If replicas need those of other clusters to become ready, and these
-// start later, the installation never ends; and the policy of an existing StatefulSet cannot be changed.
+// noteOrdered warns about podManagementPolicy OrderedReady, the default, before an installation. If readiness depends on replicas in
+// clusters that start later, the installation never finishes, and the field is immutable.
 func noteOrdered(pic *picture, d *draft) {
 	noted := map[string]bool{}
 	for _, s := range pic.sites {
@@ -65,8 +61,8 @@ func noteOrdered(pic *picture, d *draft) {
 	}
 }
 
-// notePitfalls warns, before anything is installed, of manifests with which data or a quorum is easily lost. The volumes of an existing
-// StatefulSet cannot be changed.
+// notePitfalls warns before an installation about manifests that risk data or quorum. The volumes of an existing StatefulSet cannot be
+// changed.
 func notePitfalls(pic *picture, d *draft) {
 	for _, p := range kustomize.CheckPitfalls(pic.Topology, pic.Desired) {
 		d.note(p.Message + "; " + p.Hint + " (" + p.Code + ")")
@@ -90,7 +86,7 @@ func orderedReady(set map[string]any) bool {
 	return spec != nil && spec["podManagementPolicy"] != "Parallel"
 }
 
-// noteRemoved notes which recorded objects are gone because somebody deleted them. Other steps and notes cover StatefulSets.
+// noteRemoved notes inventory objects that were deleted outside quorate. Other steps and notes cover StatefulSets.
 func noteRemoved(pic *picture, d *draft, s *site) {
 	if s.away() || s.emptied {
 		return
@@ -108,7 +104,7 @@ func noteRemoved(pic *picture, d *draft, s *site) {
 	}
 }
 
-// noteLeft notes which values of the overlay are not applied because another manager owns the field.
+// noteLeft notes overlay values that are not applied because another field manager owns the field.
 func noteLeft(d *draft, s *site, o regions.ObjectState) {
 	for _, l := range o.Left {
 		d.note(fmt.Sprintf("%s: %s: %s keeps the value set by field manager %q%s. quorate does not overwrite namespace labels or "+
@@ -117,7 +113,6 @@ func noteLeft(d *draft, s *site, o regions.ObjectState) {
 	}
 }
 
-// unseenReadOnly lists what a read-only plan cannot see.
 func unseenReadOnly() []string {
 	return []string{
 		"API server defaults and webhook mutations",
@@ -126,7 +121,6 @@ func unseenReadOnly() []string {
 	}
 }
 
-// noteReadOnly says what a read-only plan is good for.
 func noteReadOnly(pic *picture, d *draft) {
 	if pic.ReadOnly {
 		d.plan.ReadOnly = true
@@ -135,7 +129,6 @@ func noteReadOnly(pic *picture, d *draft) {
 	}
 }
 
-// noteForced notes named managers that own no field with another value, so that nothing can be forced.
 func noteForced(pic *picture, d *draft) {
 	for _, manager := range pic.ForceManagers {
 		if !pic.hasConflictingField(manager) && !pic.Offline {

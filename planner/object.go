@@ -16,7 +16,7 @@ func RefOf(object map[string]any) regions.ObjectRef {
 	}
 }
 
-// textAt returns the value at a path of keys, separated by dots, as one line. It is empty if there is none.
+// textAt returns the value at a dotted path as one line, or "" if it is absent.
 func textAt(object map[string]any, path string) string {
 	key, rest, nested := strings.Cut(path, ".")
 	if nested {
@@ -33,7 +33,7 @@ func textAt(object map[string]any, path string) string {
 	}
 }
 
-// refersTo reports whether two references name the same object, even if only one of them has the namespace.
+// refersTo also matches if only one of the references has a namespace.
 func refersTo(a, b regions.ObjectRef) bool {
 	if a.Namespace == "" || b.Namespace == "" {
 		a.Namespace, b.Namespace = "", ""
@@ -54,7 +54,7 @@ func group(ref regions.ObjectRef) string {
 	return g
 }
 
-// hasData reports whether an object contains data. It goes by the kind alone: StatefulSets of others have disks too.
+// hasData checks only the kind, because StatefulSets that are not pools have volumes too.
 func hasData(ref regions.ObjectRef) bool {
 	switch ref.Kind {
 	case "StatefulSet", "Namespace", "PersistentVolumeClaim", "PersistentVolume":
@@ -63,7 +63,6 @@ func hasData(ref regions.ObjectRef) bool {
 	return false
 }
 
-// findSetObject returns the observed object of the site's StatefulSet of that name, or nil if there is none.
 func findSetObject(objects []regions.ObjectState, name string) *regions.ObjectState {
 	for i := range objects {
 		if objects[i].Ref.Is("StatefulSet") && objects[i].Ref.Name == name {
@@ -73,8 +72,8 @@ func findSetObject(objects []regions.ObjectState, name string) *regions.ObjectSt
 	return nil
 }
 
-// comparableLive returns the live object in a form that can be compared with After. If there was no dry run, After lacks what
-// the API server fills in, so only the fields that it has can be compared.
+// comparableLive returns the live object in a form that can be compared with After. Without a dry run, After lacks the API server's
+// defaults, so only its own fields are compared.
 func comparableLive(o regions.ObjectState) map[string]any {
 	if o.Live == nil || o.ClientSide == "" && o.Rejected == "" {
 		return o.Live

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// TestOrderedReadyIsNoted: the note comes once per pool, if OrderedReady can keep an installation from ending, and not afterwards.
+// The note appears once per pool if OrderedReady could block an installation, and never after the installation.
 func TestOrderedReadyIsNoted(t *testing.T) {
 	tests := map[string]struct {
 		profile, layout string
@@ -41,7 +41,7 @@ func TestOrderedReadyIsNoted(t *testing.T) {
 	}
 }
 
-// TestStartNamesThePool: the steps name the pool if a cluster has several, and skip pools without replicas.
+// Steps name the pool if a cluster has several, and skip pools without replicas.
 func TestStartNamesThePool(t *testing.T) {
 	p := newWorld(t, deployment(t, "generic", "us: use1=db:2,proxy:1; eu: euw1=db:1,proxy:0"), "A").build()
 	var got []string

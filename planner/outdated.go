@@ -18,20 +18,19 @@ func (r replica) id() regions.ReplicaID { return r.pool.id(r.ordinal) }
 // stuckReplica is a replica that is down and that a new pod may repair.
 type stuckReplica struct {
 	replica
-	// inPlace: the replica is repaired at its former revision, because its controller would otherwise replace a healthy one
-	// with a higher ordinal first. It is updated in its turn.
+	// inPlace is set if the replica is repaired at its previous revision, because its controller would otherwise first replace a healthy
+	// replica with a higher ordinal. It is updated later, in order.
 	inPlace bool
 }
 
-// outdated has the replicas that do not run the desired template: the stuck ones, which are repaired first, and those to update
-// after that. Clusters are in rollout order, and the highest ordinal comes first.
+// outdated has the replicas that do not run the desired template: stuck ones, which are repaired first, and those to update afterwards.
+// Clusters are in rollout order, and the highest ordinal comes first.
 type outdated struct {
 	stuck  []stuckReplica
 	update []replica
 }
 
-// updatedByRepair counts the repairs that bring a replica to its desired template: the first of them serves as a canary, just
-// as a healthy replica would.
+// updatedByRepair counts the repairs that also apply the desired template. Such a replica can serve as the canary.
 func (o outdated) updatedByRepair() int {
 	n := 0
 	for _, r := range o.stuck {
@@ -50,7 +49,7 @@ func (pic *picture) outdatedReplicas() outdated {
 			o := p.outdatedReplicasInPool()
 			here.stuck, here.update = append(here.stuck, o.stuck...), append(here.update, o.update...)
 		}
-		if pic.Topology.SetPerZone() { // in the order that a single StatefulSet over all zones would have
+		if pic.Topology.SetPerZone() { // use the order of a single StatefulSet over all zones
 			compare := func(a, b replica) int { return pic.Topology.CompareUpdates(s.cluster, a.id(), b.id()) }
 			slices.SortStableFunc(here.stuck, func(a, b stuckReplica) int { return compare(a.replica, b.replica) })
 			slices.SortStableFunc(here.update, compare)
@@ -85,7 +84,7 @@ func (p *pool) outdatedReplicasInPool() outdated {
 	return out
 }
 
-// isStuck reports whether the replica's pod exists but does not serve, and a new pod from another revision may change that.
+// isStuck reports whether the replica's pod exists but is not ready, and a pod from another revision may fix that.
 func (r replica) isStuck() bool {
 	if slices.Contains(r.pool.joins, r.ordinal) || r.pool.out[r.ordinal] != "" {
 		return false // it needs a membership change, which a new pod does not make

@@ -7,55 +7,55 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Outlook is what people want to know before they let a plan run. Nothing in the run depends on it.
+// Outlook tells the user how long a run takes, what it waits for, and how to undo it. The run does not depend on it.
 type Outlook struct {
 	Length Length `json:"length"`
-	// Waits are the waits for people, for a time of day, and for programs of others.
+	// Waits are the waits for approvals, maintenance windows and external controllers.
 	Waits []Await `json:"waits,omitempty"`
 	Undo  Undo    `json:"undo"`
 }
 
-// Length is about how long a plan takes, without its waits.
+// Length is the approximate duration of a plan, excluding its waits.
 type Length struct {
 	Seconds int `json:"seconds"`
-	// Start is the time that each replica was given to start. It is 0 if the plan starts none.
+	// Start is the startup time assumed for each replica. It is 0 if the plan starts none.
 	Start int `json:"start_seconds,omitempty"`
-	// Seen: the replicas that run took that long; otherwise it is an assumption.
+	// Seen is set if Start was measured on the running replicas.
 	Seen bool `json:"start_seen,omitempty"`
-	// Open is what comes on top, and for how long nobody knows, such as "copying data".
+	// Open lists additional work of unknown duration, such as "data rebalancing".
 	Open []string `json:"open,omitempty"`
 }
 
-// Awaited is whom or what a run waits for before it takes a replica down.
+// Awaited is what a run waits for before it takes a replica down.
 type Awaited string
 
-// What a run waits for.
+// The wait reasons.
 const (
-	AwaitResume       Awaited = "resume"       // somebody has paused all runs
+	AwaitResume       Awaited = "resume"       // the deployment is paused
 	AwaitApproval     Awaited = "approval"     // rollout.approve lists the region
 	AwaitWindow       Awaited = "window"       // rollout.windows
-	AwaitCertificates Awaited = "certificates" // cert-manager issues them
+	AwaitCertificates Awaited = "certificates" // cert-manager has yet to issue them
 )
 
-// Await is one wait.
+// Await is one wait in a run.
 type Await struct {
 	For Awaited `json:"for"`
 	// Place is the region that needs an approval, or the cluster that needs certificates.
 	Place string `json:"place,omitempty"`
-	Why   string `json:"why,omitempty"` // who has paused all runs, and since when
-	// Opens is when the next window opens; zero: one is open. Closes is when that one closes.
+	Why   string `json:"why,omitempty"` // who paused the deployment, and when
+	// Opens is when the next window opens, or zero if one is open. Closes is when that window closes.
 	Opens  time.Time `json:"opens,omitzero"`
 	Closes time.Time `json:"closes,omitzero"`
-	In     int       `json:"in_seconds,omitempty"` // from the plan until it opens
+	In     int       `json:"in_seconds,omitempty"` // seconds from planning until the window opens
 }
 
-// usualStart is how long a replica takes to start if none was seen to; `quorate rehearse` assumes the same.
+// usualStart is used if no startup was observed. `quorate rehearse` assumes the same value.
 const usualStart = 30 * time.Second
 
-// questions is how long the questions of a health check take, beside the time between them.
+// questions is how long the queries of a health check take, excluding the interval between them.
 const questions = time.Second
 
-// foresee adds the outlook to a plan that can run.
+// foresee sets Plan.Outlook for a plan that can run.
 func foresee(pic *picture, d *draft) {
 	if len(d.plan.Steps) == 0 || len(d.plan.Refusals) > 0 {
 		return
@@ -65,15 +65,15 @@ func foresee(pic *picture, d *draft) {
 	d.plan.Outlook = &Outlook{Length: length, Waits: pic.expectedWaits(d.plan, length), Undo: pic.undoInstructions(d.plan)}
 }
 
-// startTime returns how long the replicas that run took to start: the median, since one that lost its readiness later shows a
-// time that is far too long. So does one that waited for others, but never more than a run would have waited.
+// startTime measures the running replicas. It uses the median and ignores values above rollout.timeout, because a replica that lost
+// readiness later, or waited for others, shows too long a time.
 func (pic *picture) startTime() (time.Duration, bool) {
 	var took []time.Duration
 	for _, state := range pic.answers {
 		for _, pod := range state.Pods {
 			start := pod.ReadySince.Sub(pod.Created)
 			if pod.Up() && !pod.Created.IsZero() && start >= 0 && start <= pic.Topology.Spec.Rollout.TimeoutDuration() {
-				took = append(took, max(start, time.Second)) // the API has whole seconds
+				took = append(took, max(start, time.Second)) // API timestamps have whole seconds
 			}
 		}
 	}
@@ -84,8 +84,8 @@ func (pic *picture) startTime() (time.Duration, bool) {
 	return took[len(took)/2], true
 }
 
-// length adds up the steps along the longest line of steps that need one another. A rehearsal comes to about the same
-// (planner/fleet tests that), but takes minutes where there are many replicas.
+// length sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/fleet), but takes
+// minutes with many replicas.
 func (p *Plan) length(start time.Duration, seen bool) Length {
 	ends := map[string]time.Duration{}
 	var out Length
@@ -109,7 +109,7 @@ func (p *Plan) length(start time.Duration, seen bool) Length {
 	return out
 }
 
-// open returns what a step does for a time that nobody knows; empty if there is nothing like that.
+// open names the step's work of unknown duration, if any.
 func (s Step) open() string {
 	if s.Payload.MovesData {
 		return "data rebalancing"
@@ -117,7 +117,7 @@ func (s Step) open() string {
 	return s.Traits().Open
 }
 
-// lasts returns how long a step takes, and whether that is because replicas start or end.
+// lasts also reports whether the duration comes from replicas starting or stopping.
 func (p *Plan) lasts(s Step, start time.Duration) (lasts time.Duration, starts bool) {
 	t := s.Traits()
 	if declared, is := s.declaredLength(); is {
@@ -125,20 +125,20 @@ func (p *Plan) lasts(s Step, start time.Duration) (lasts time.Duration, starts b
 	}
 	switch {
 	case t.KeepsDisks && s.Payload.Condition == "":
-		return start / 3, true // a pod ends, and nothing waits for another
+		return start / 3, true // a pod terminates, and the step does not wait for a new one
 	case t.Replicas != "" && t.Replicas != Ends && len(s.Payload.Targets) == 0 && !s.Disruptive():
-		return 0, false // a step after it waits for them
+		return 0, false // a later step waits for the replicas
 	case s.Payload.Condition == ConditionRunning && !s.Disruptive():
-		return start / 2, true // the other half is for getting ready
+		return start / 2, true // becoming ready takes the other half
 	case t.Replicas == Looks && !p.Promise.InForce:
-		return 0, false // once there is a database, all get ready at once
+		return 0, false // all replicas become ready together after the initialisation
 	case s.Disruptive(), t.Replicas == Adds, t.Replicas == Ends, t.Whole, t.KeepsDisks:
 		return start, true
 	}
 	return 0, false
 }
 
-// declaredLength returns how long a health check or a pause takes; false for other steps.
+// declaredLength returns the duration of a health check, a soak or a fault, and false for other steps.
 func (s Step) declaredLength() (time.Duration, bool) {
 	declared, err := time.ParseDuration(s.Payload.Duration)
 	if s.Traits().Gate {
@@ -173,7 +173,7 @@ func (pic *picture) expectedWaits(p *Plan, length Length) []Await {
 	return out
 }
 
-// regionsOf returns the regions in which a step has to be allowed. Members that leave together may be of several.
+// regionsOf returns the regions that may have to approve a step. Members that are removed together may be in several.
 func (pic *picture) regionsOf(s Step) []string {
 	out := []string{s.Region}
 	if s.Traits().Removes {
@@ -201,8 +201,7 @@ func (pic *picture) maintenanceWindowWait(p *Plan, length Length) *Await {
 	return &Await{For: AwaitWindow, Closes: closes}
 }
 
-// asksFirst reports whether a step waits for approvals and windows, by the rules of the engine (planner/rollout/permission.go):
-// what mends replicas, takes back an update or is a drill does not.
+// asksFirst mirrors the engine's rules (planner/rollout): repairs, rollbacks and drills need neither.
 func (pic *picture) asksFirst(p *Plan, s Step) bool {
 	t := s.Traits()
 	switch {
@@ -212,7 +211,7 @@ func (pic *picture) asksFirst(p *Plan, s Step) bool {
 		return slices.ContainsFunc(s.Disrupts, pic.serves)
 	case t.Replicas == Adds, t.Replicas == Regroups && t.Removes:
 		return !slices.ContainsFunc(regions.Moving(pic.answers...), func(m regions.Move) bool {
-			return slices.Contains(s.Payload.Targets, m.Replica) // an earlier run was allowed to begin it
+			return slices.Contains(s.Payload.Targets, m.Replica) // an earlier run was already allowed to start it
 		})
 	}
 	return t.Replicas == Restarts && slices.ContainsFunc(s.Disrupts, pic.serves)

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Whoever is asked about a plan reads how to take it back. There is an answer for every kind of plan.
+// Every kind of plan tells the approver how to undo it.
 func TestHowToUndoAPlan(t *testing.T) {
 	t.Parallel()
 	text := deployment(t, "cockroachdb", three, promised, "rollout: {finalizeAfter: 72h}")
@@ -24,7 +24,7 @@ func TestHowToUndoAPlan(t *testing.T) {
 	assert.DeepEqual(t, undo(newWorld(t, text, "A").build()), planner.Undo{Command: "quorate destroy --delete-data bank"})
 	disks := newWorld(t, text, "A").input()
 	disks.Observed[0].State.Claims = []regions.ClaimState{{Name: "data-bank-0", Phase: "Bound"}}
-	assert.DeepEqual(t, undo(planner.Build(disks)), planner.Undo{Command: "quorate destroy"}) // there is data of before
+	assert.DeepEqual(t, undo(planner.Build(disks)), planner.Undo{Command: "quorate destroy"}) // earlier data exists
 	assert.DeepEqual(t, undo(planner.BuildRestart(in, planner.Restart{})), planner.Undo{})
 	evacuation := planner.BuildEvacuate(in, planner.Evacuation{Region: "us"})
 	assert.DeepEqual(t, undo(evacuation), planner.Undo{Command: "quorate region restore us"})
@@ -41,7 +41,7 @@ func TestHowToUndoAPlan(t *testing.T) {
 	}
 	repair := planner.Build(gone.input())
 	assert.Assert(t, len(repair.Objects) > 0)
-	assert.DeepEqual(t, undo(repair), planner.Undo{}) // the topology has no former values
+	assert.DeepEqual(t, undo(repair), planner.Undo{}) // the topology did not change
 
 	w.image = "B"
 	in = w.input()
@@ -57,7 +57,7 @@ func TestHowToUndoAPlan(t *testing.T) {
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate rollback", Within: "72h"})
 }
 
-// Replicas that were added are taken back as an update is, where the database can lose them; those that were removed are not.
+// A scale-up can be rolled back if the database supports removing members. A scale-down cannot.
 func TestHowToUndoOtherNumbers(t *testing.T) {
 	t.Parallel()
 	grown := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -80,7 +80,6 @@ func TestHowToUndoOtherNumbers(t *testing.T) {
 	})
 }
 
-// An etcd cannot go back from a minor version that all its members run, and from a patch it can.
 func TestNoWayBackFromAMinorVersion(t *testing.T) {
 	t.Parallel()
 	for image, want := range map[string]planner.Undo{
@@ -100,7 +99,7 @@ func TestNoWayBackFromAMinorVersion(t *testing.T) {
 	}
 }
 
-// onRecord puts a run into the records that ended well with other replicas than are wanted now.
+// onRecord records a successful run whose StatefulSets differ from the desired ones.
 func onRecord(t *testing.T, in planner.Input) {
 	t.Helper()
 	var topologies regions.Topologies
@@ -116,7 +115,7 @@ func onRecord(t *testing.T, in planner.Input) {
 	}
 }
 
-// A plan tells for whom it will wait, and a window that closes too early.
+// A plan lists the approvals and maintenance windows that it will wait for, and a window that closes too early.
 func TestForWhomAPlanWaits(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised,
@@ -140,13 +139,13 @@ func TestForWhomAPlanWaits(t *testing.T) {
 	for i := range in.Observed {
 		in.Observed[i].State.Record.Control.Pause = &regions.Pause{On: true, By: "jane", At: day(9, 0)}
 	}
-	in.GoesBack = true // then nobody but whoever paused it is waited for
+	in.GoesBack = true // a rollback waits only for the pause
 	paused := waits(in, day(12, 0))
 	assert.Equal(t, len(paused), 1)
 	assert.Equal(t, paused[0].For, planner.AwaitResume)
 }
 
-// Replicas that lost their readiness for a while, or were never seen, say nothing about how long a start takes.
+// Replicas that were temporarily unready, or have no timestamps, do not affect the estimate.
 func TestHowLongReplicasTookToStart(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -168,7 +167,6 @@ func TestHowLongReplicasTookToStart(t *testing.T) {
 	assert.Equal(t, length.Start, 50)
 }
 
-// A plan names the settings of the database that its steps change.
 func TestPlansNameSettingsOfTheDatabase(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "v25.4.1")

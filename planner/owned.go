@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Owned returns those of the recorded objects that belong to the deployment and may be deleted. The others stay: anybody who
-// may write in one namespace can put any object into the record there.
+// Owned returns the inventory objects that belong to the deployment and may be deleted. The inventory is untrusted: anyone with write
+// access to one namespace can add any object to it.
 func Owned(refs []regions.ObjectRef, namespace string, desired []map[string]any) []regions.ObjectRef {
 	return slices.DeleteFunc(slices.Clone(refs), func(ref regions.ObjectRef) bool { return !isOwned(ref, namespace, desired) })
 }
@@ -24,12 +24,11 @@ func isOwned(ref regions.ObjectRef, namespace string, desired []map[string]any) 
 	})
 }
 
-// owned returns those of the recorded objects that belong to the deployment. The others stay.
 func (s *site) owned(refs []regions.ObjectRef) []regions.ObjectRef {
 	return Owned(refs, s.cluster.Namespace, s.desired)
 }
 
-// noteStrange names recorded objects that quorate does not delete, because they are in none of the deployment's namespaces.
+// noteStrange notes inventory objects that quorate does not delete, because they are outside the deployment's namespaces.
 func noteStrange(d *draft, s *site, refs []regions.ObjectRef) {
 	for _, ref := range refs {
 		if isOwned(ref, s.cluster.Namespace, s.desired) {

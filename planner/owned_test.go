@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Anybody who may write in one namespace can put any object into the record there. Only objects in the deployment's own
-// namespaces are deleted, and the plan names the others.
+// Anyone with write access to one namespace can add arbitrary objects to its inventory. Only objects in the deployment's namespaces are
+// deleted, and the plan notes the others.
 func TestOnlyOwnObjectsAreDeleted(t *testing.T) {
 	t.Parallel()
 	ref := func(kind, namespace string) regions.ObjectRef {

@@ -8,18 +8,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// passes reports whether an API server refuses an object only for a reason that goes away by itself, whatever the object says
-// (apiserver, pkg/admission and pkg/registry/generic/registry/store.go).
+// passes reports whether the API server rejected an object for a temporary reason that does not depend on its content (apiserver,
+// pkg/admission and pkg/registry/generic/registry/store.go).
 func passes(rejected string) bool {
 	return slices.ContainsFunc([]string{
 		"because it is being terminated",  // the namespace
 		"object is being deleted: ",       // an object of the same name
-		"status unknown for quota: ",      // the quota has not been counted yet
+		"status unknown for quota: ",      // quota usage is not computed yet
 		"not yet ready to handle request", // the server has just started
 	}, func(sentence string) bool { return strings.Contains(rejected, sentence) })
 }
 
-// notYet returns the refusal of a plan for such an answer.
 func notYet(s *site, o regions.ObjectState) Refusal {
 	return Refusal{
 		Code: codeNotYet, Cluster: s.name,
@@ -30,13 +29,13 @@ func notYet(s *site, o regions.ObjectState) Refusal {
 
 const codeNotYet = "not-yet"
 
-// Early reports whether the plan is refused only for reasons that go away by themselves.
+// Early reports whether the plan is refused only for reasons that resolve by themselves.
 func (p *Plan) Early() bool {
 	return len(p.Refusals) > 0 && !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code != codeNotYet })
 }
 
-// Passing returns what a plan has to wait for, as parts of a sentence, if only reasons that go away by themselves keep it from
-// running. It returns nothing if waiting does not help.
+// Passing returns the conditions, as clauses, to wait for if temporary reasons keep the plan from running. It returns nil if waiting does
+// not help.
 func Passing(in Input) []string {
 	var going, out []string
 	for _, o := range in.Observed {
@@ -58,7 +57,7 @@ func Passing(in Input) []string {
 		return nil
 	}
 	if p := Build(in); len(p.Refusals) == 0 || len(p.Mute()) > 0 {
-		return nil // the plan runs as far as it can, or something else is in the way
+		return nil // the plan can run in part, or has another blocker
 	}
 	return out
 }

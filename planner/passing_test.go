@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Problems that go away by themselves are waited for if the plan cannot run before, and nobody is told to change the topology.
+// Planning waits for transient problems that block the plan, and does not suggest changing the topology.
 func TestPassing(t *testing.T) {
 	t.Parallel()
 	fresh := func() *world { return newWorld(t, deployment(t, "cockroachdb", three, promised), "A") }

@@ -15,7 +15,6 @@ import (
 
 const perZone = "locality: {zone: statefulSetPerZone}"
 
-// zoned returns a deployment with a StatefulSet for each zone.
 func zoned(f fataler, text string) *regions.Topology {
 	f.Helper()
 	return deployment(f, "cockroachdb", text, promised, perZone)
@@ -40,7 +39,7 @@ func addPerZone(t *testing.T, all map[string]func() *world) {
 	}
 }
 
-// touched returns the clusters and zones of the replicas that a plan's steps of one kind are about, in their order.
+// touched returns the cluster and zone of the replica that each step of a kind targets, in plan order.
 func touched(w *world, p *planner.Plan, kind planner.Kind) []string {
 	zones := map[regions.ReplicaID]string{}
 	for _, m := range w.topology.Replicas() {
@@ -55,7 +54,6 @@ func touched(w *world, p *planner.Plan, kind planner.Kind) []string {
 	return out
 }
 
-// TestPerZoneOrder: updates and additions go through clusters and zones in the same order as with one StatefulSet per cluster.
 func TestPerZoneOrder(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
@@ -80,14 +78,14 @@ func TestPerZoneOrder(t *testing.T) {
 	})
 }
 
-// relocated returns the topology with another locality.zone.
+// relocated returns an edit that changes locality.zone.
 func relocated(way string) func(*world) {
 	return func(w *world) {
 		w.topology = deployment(w, "cockroachdb", three, "survive: {failure: region, voters: 5}", "locality: {zone: "+way+"}")
 	}
 }
 
-// TestLocalityChanged: a second database would start beside the first.
+// The change would start a second database next to the first.
 func TestLocalityChanged(t *testing.T) {
 	var said strings.Builder
 	for _, tt := range []struct {
@@ -118,15 +116,15 @@ func TestLocalityChanged(t *testing.T) {
 	}
 }
 
-// forgotten makes the database one that was installed by hand: no cluster has a record.
+// forgotten makes the database look manually installed.
 func forgotten(w *world) {
 	for _, k := range w.clusters {
 		k.state.Record = regions.Record{}
 	}
 }
 
-// Dropping a zone from the topology would drop its StatefulSet too, and is refused. Another order of the zones moves replicas from one
-// StatefulSet to another: one is added, and one removed.
+// Removing a zone is refused, because it would drop a StatefulSet. Reordering zones moves replicas between StatefulSets: one replica is
+// added and one is removed.
 func TestZonesOfSetsStay(t *testing.T) {
 	for name, tt := range map[string]struct {
 		edit  func(*regions.Topology)
@@ -158,7 +156,6 @@ func TestZonesOfSetsStay(t *testing.T) {
 	}
 }
 
-// TestPodLabelNeeds: locality.zone podLabel is refused if the API server does not provide the label.
 func TestPodLabelNeeds(t *testing.T) {
 	var said strings.Builder
 	for _, tt := range []struct {
@@ -202,7 +199,6 @@ func TestPodLabelNeeds(t *testing.T) {
 	golden.Assert(t, said.String(), "refusals-pod-label.golden")
 }
 
-// A pod that is pinned to a zone without a node waits for one, and the plan says so beforehand.
 func TestZoneWithoutNodes(t *testing.T) {
 	w := newWorld(t, zoned(t, "us: use1*4; west: usw1*3; eu: euw1*2"), "A")
 	for _, k := range w.clusters {

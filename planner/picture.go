@@ -6,25 +6,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// picture has everything that a plan is made from: what is wanted, and what was seen. It does not change while the plan is made.
+// picture is the desired and observed state from which a plan is built. Operations do not modify it.
 type picture struct {
 	Input
-	sites   []*site                // in rollout order: regions as ordered, clusters as listed
-	answers []regions.ClusterState // of the clusters that answered, in that order; empty if the plan is offline
-	slots   []regions.ReplicaID    // the replicas behind the seed names
-	// initialised: the database is known to have data, so promises are in force. Either a record says so, or some replica serves already.
+	sites   []*site                // in rollout order
+	answers []regions.ClusterState // of the available clusters, in the same order; empty if offline
+	slots   []regions.ReplicaID    // the replicas behind the seed DNS names
+	// initialised is set if a state ConfigMap or a ready replica shows that the database has data. The survival goal then applies.
 	initialised bool
-	// leavers are the clusters that leave. wide is the topology with all of them, also those that have no site.
+	// leavers are the clusters that are being removed. fullTopology includes all of them, even untouched ones.
 	leavers []leaver
 	wide    *regions.Topology
-	// removed: earlier steps have removed all replicas that go (staying).
+	// removed is set if earlier steps have removed all replicas that are to go (see stateAfterClusterRemoval).
 	removed bool
-	// spreading: the plan takes the database further over its regions (onTheWay). It is known once the moves are.
+	// spreading is set if the plan continues a multi-region expansion. It is determined by withMembershipChanges.
 	spreading bool
 }
 
 func newPicture(in Input) *picture {
-	// The caller may have done this already, for what is shown beside the plan. Doing it twice changes nothing.
+	// The caller may already have done this for its own output; the call is idempotent.
 	in.Observed = Heard(in.Topology, in.Without, in.Observed)
 	wide := in.Topology
 	leavers, in := leaversOf(in)
@@ -36,15 +36,13 @@ func newPicture(in Input) *picture {
 	return pic
 }
 
-// Slots returns the replicas behind the seed names. Recorded ones are kept if possible.
+// Slots returns the replicas behind the seed DNS names, keeping the recorded assignment where possible.
 func Slots(in Input) []regions.ReplicaID {
 	return regions.Slots(in.Topology, regions.RecordedSlots(in.states()))
 }
 
-// incomplete reports whether the plan leaves some cluster alone.
 func (pic *picture) incomplete() bool { return len(pic.away()) > 0 }
 
-// pools returns the pools of all clusters.
 func (pic *picture) pools() []*pool {
 	var out []*pool
 	for _, s := range pic.sites {
@@ -62,7 +60,6 @@ func (pic *picture) findPool(id regions.ReplicaID) *pool {
 	return nil
 }
 
-// wanted returns the replicas that the topology asks for, in all clusters.
 func (pic *picture) wanted() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, p := range pic.pools() {
@@ -71,7 +68,6 @@ func (pic *picture) wanted() []regions.ReplicaID {
 	return out
 }
 
-// serves reports whether a replica was seen to serve.
 func (pic *picture) serves(id regions.ReplicaID) bool {
 	return slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
 		pod := FindPod(s, id)
@@ -79,8 +75,8 @@ func (pic *picture) serves(id regions.ReplicaID) bool {
 	})
 }
 
-// initIntent returns the run that began to initialise the database, and in which replica, from the first record that says so,
-// in rollout order. Both are empty if none began.
+// initIntent returns the run that started to initialise the database, and the replica that it used, from the first state ConfigMap that
+// has them. Both are empty if there was no attempt.
 func (pic *picture) initIntent() (run, replica string) {
 	for _, s := range pic.answers {
 		if d := s.Record.Database; d.IntentRun != "" || d.IntentReplica != "" {

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AwaitedNodes says which nodes a step has to wait for: it would take down a replica that serves and has to come back, and no
-// node could take its pod. A plan that expects new nodes waits for none.
+// AwaitedNodes describes the nodes that a step must wait for, because it would take down a ready replica whose pod could not be
+// rescheduled. It returns nil if the plan expects new nodes.
 func (p *Plan) AwaitedNodes(step Step, states []regions.ClusterState) []string {
 	if p.ExpectsNodes {
 		return nil
@@ -28,19 +28,19 @@ func (p *Plan) lackedNodes(step Step, states []regions.ClusterState) []string {
 	return out
 }
 
-// endsFor returns the replicas whose pods a step ends and that have to come back.
+// endsFor returns the replicas whose pods a step terminates and that must run again.
 func (p *Plan) endsFor(step Step) []regions.ReplicaID {
 	switch {
 	case step.Payload.Fault == FaultNames, step.Payload.Fault == FaultAPI:
-		return nil // they run on
+		return nil // the pods keep running
 	case step.Traits().Replicas == Ends && !p.Has(func(t Traits) bool { return t.BringsBack }):
-		return nil // the region that is evacuated may have lost its nodes
+		return nil // the evacuated region may have lost its nodes
 	}
 	return step.Disrupts
 }
 
-// lackedNode says that no node could take a serving replica back. It is empty if there is one, or if that is not known. A pod
-// that is updated, or above the partition, comes back with the newest template.
+// lackedNode returns "" unless it is known that no node could schedule a ready replica again. A pod that is updated, or is at or above
+// the partition, is recreated from the latest template.
 func lackedNode(state regions.ClusterState, id regions.ReplicaID, updated bool) string {
 	pod, set := FindPod(state, id), FindSet(state, id.Pool)
 	if pod == nil || !pod.Up() {
@@ -56,10 +56,9 @@ func lackedNode(state regions.ClusterState, id regions.ReplicaID, updated bool) 
 	return fmt.Sprintf("a node on which %s can be rescheduled (%s)", id, place)
 }
 
-// expectNodes is the hint for that case.
 const expectNodes = "uncordon or add a node. If an autoscaler adds nodes on demand, re-run the command with --expect-nodes"
 
-// awaitNodes notes which steps will wait for a node. A drill begins only if all its replicas have one.
+// awaitNodes notes the steps that will wait for a node, and refuses a drill whose pods could not be rescheduled.
 func awaitNodes(pic *picture, d *draft) {
 	waits := false
 	for _, step := range d.plan.Steps {
@@ -85,7 +84,6 @@ func awaitNodes(pic *picture, d *draft) {
 	noteUnseenNodes(pic, d)
 }
 
-// noteUnseenNodes notes the clusters in which it is not known whether there are nodes.
 func noteUnseenNodes(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		ends := func(step Step) bool {

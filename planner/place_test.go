@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// updating returns a plan that updates nine replicas, after an edit of what was seen of the middle one in use1.
+// updating plans an update of nine replicas after editing the observed state of use1/bank-1.
 func updating(t *testing.T, edit func(*planner.Input, *regions.ClusterState, *regions.PodState)) *planner.Plan {
 	t.Helper()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -23,14 +23,14 @@ func updating(t *testing.T, edit func(*planner.Input, *regions.ClusterState, *re
 	return planner.Build(in)
 }
 
-// A plan says which replicas will wait for a node, in the same words as the run. Nothing is refused.
+// The plan notes which replicas will wait for a node, in the same words as the run, and is not refused.
 func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 	t.Parallel()
 	none, some := regions.NewPlace("n", map[string]string{"n": regions.BarCordoned}), &regions.Place{Node: "n"}
 	for name, test := range map[string]struct {
 		edit   func(*planner.Input, *regions.ClusterState, *regions.PodState)
 		waits  bool
-		remark bool // the plan says something about nodes
+		remark bool
 	}{
 		"a node is available": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated = some, some
@@ -75,7 +75,7 @@ func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 	}
 }
 
-// A cordoned node exists but takes no pods: it does not count as a zone, and needs no label.
+// A cordoned node also needs no zone label.
 func TestCordonedNodesMakeNoZone(t *testing.T) {
 	t.Parallel()
 	cordoned := func(zone string) []string {

@@ -10,18 +10,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The rules of a database say where it will put its voters. One that comes from a single region takes hours to get there, so with
-// spec.spread it is asked where they are, and nothing counts on a region until no range depends on one.
+// Replication rules only say where a database will eventually put its voters, and moving them out of a single region takes hours. With
+// spec.spread, quorate therefore queries the actual placement, and assumes no tolerance of a region loss until no range depends on one
+// region.
 
-// placesData reports whether the database is to spread its data so that a region may fail, and can tell how far it is.
+// placesData reports whether the database must place its data to tolerate the loss of a region, and can report its progress.
 func placesData(in Input) bool {
 	t := in.Topology
 	return regions.Spreads(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
 		regions.DeclaredLayout(regions.Staying(t)).Exposure(nil).Survives[regions.FailureRegion]
 }
 
-// PlacementAsks returns the command that counts the ranges which depend on one region; nil if nothing follows from that. While a region is
-// lost, the database moves its voters into the others, and that tells nothing of its quorum.
+// PlacementAsks returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
+// is down, the database moves its voters to the others, so the count says nothing about its quorum.
 func PlacementAsks(in Input) *kustomize.Hook {
 	if !placesData(in) || in.Offline || !regions.HoldsData(in.Topology, in.states()) {
 		return nil
@@ -38,7 +39,7 @@ func PlacementAsks(in Input) *kustomize.Hook {
 	return &in.Commands().Hooks.Placement.Hook
 }
 
-// Rules returns the rules by which failures are counted: those of the database, and one for the ranges that are not spread yet.
+// Rules returns the rules that determine fault tolerance: the database's own, plus one for ranges that are not placed yet.
 func Rules(in Input) []regions.Replication {
 	if !unplaced(in) {
 		return in.Replication
@@ -84,7 +85,7 @@ func (pic *picture) isRuleToRaise(rule regions.Replication) bool {
 	return rule.Of == pic.Profile.Hooks.Replication.Default && rule.Voters < pic.Topology.Spec.Survive.Voters
 }
 
-// noteRules names the rules of the users that keep data from surviving what the rest survives. quorate changes none of them.
+// noteRules names the user's replication rules that give some data a lower fault tolerance. quorate does not change them.
 func noteRules(pic *picture, d *draft) {
 	if !placesData(pic.Input) {
 		return
@@ -105,22 +106,23 @@ func noteRules(pic *picture, d *draft) {
 	}
 }
 
-// placeEarly waits for the data before any replica restarts, if nothing else is left of the way. The restarts can count on a region then.
+// placeEarly waits for data placement before any restart if the expansion is otherwise complete. The restarts then tolerate the loss of a
+// region.
 func placeEarly(pic *picture, d *draft) {
 	if unplaced(pic.Input) && !pic.hasExpansionStepsLeft() && place(pic, d) {
 		d.plan.Promise.Replication = d.members.Layout.Replication
 	}
 }
 
-// placeLate waits for it once all replicas and voters are there. That is before any replica leaves, unless those that leave are so many
-// that their region has to keep most voters of some range.
+// placeLate waits once all replicas and voters exist. That is before the scale-down, unless the surplus replicas would force their region
+// to hold a majority of some range's voters.
 func placeLate(pic *picture, d *draft) {
 	if pic.spreading || unplaced(pic.Input) {
 		place(pic, d)
 	}
 }
 
-// place adds the step if the members of this point of the plan have the places, and reports whether it did.
+// place adds the step if the members at this point of the plan allow the placement, and reports whether it did.
 func place(pic *picture, d *draft) bool {
 	if !placesData(pic.Input) || d.plan.runs(HookPlacement) || pic.incomplete() || len(pic.describeUnplaceableData()) > 0 {
 		return false

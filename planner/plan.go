@@ -1,11 +1,11 @@
-// Package planner turns what is wanted and what was seen into a Plan: ordered steps over all clusters. Each step says what it
-// disrupts, and what could still fail safely while it runs.
+// Package planner turns the desired and observed state into a Plan: ordered steps across all clusters. Each step lists the replicas that
+// it disrupts and the fault tolerance that remains while it runs.
 //
-// The package is pure: a Plan is plain data, the same input gives the same bytes, and nothing here reads a disk, a network or a
-// clock. What is shown and what is run cannot differ, since the engine (planner/rollout) runs the very value that was printed.
+// The package is pure: a Plan is plain data, the same input gives the same bytes, and nothing here reads a disk, the network or a clock.
+// The engine (planner/rollout) executes the same value that was printed.
 //
-// Every operation (install, repair, update, scaleOut, retire, …) is a function in a file of its own. It reads a picture, which
-// never changes, and adds its steps to a draft. Build calls the operations in their order.
+// Start with Build and the list of operations in plan_operations.go. Each operation (repairReplicas, updateReplicas, scaleUp, …) reads a
+// planState and adds steps to a planBuilder. The step kinds are in step_kinds.go.
 package planner
 
 import (
@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// FormatVersion is the version of the plan's JSON document. Readers refuse an unknown major version; minor versions only add to
-// the format.
+// FormatVersion is the version of the plan's JSON document. Readers reject an unknown major version; minor versions only add fields.
 const FormatVersion = "1.0"
 
 // Plan is everything that a run will do, in order, as reviewed.
@@ -25,60 +24,58 @@ type Plan struct {
 	// health are not part of it.
 	Digest   string        `json:"digest"`
 	Promise  Promise       `json:"promise"`
-	ReadOnly bool          `json:"read_only,omitempty"` // made without dry runs: it can be read, but not run
+	ReadOnly bool          `json:"read_only,omitempty"` // built without dry runs, so it cannot be applied
 	Clusters []ClusterView `json:"clusters"`
 	// Removal is set if the plan removes replicas or clusters permanently.
 	Removal *Removal `json:"removal,omitempty"`
-	// Leavers are the clusters that the topology's file no longer has.
+	// Leavers are the clusters that are being removed because the topology file no longer lists them.
 	Leavers  []LeaverView   `json:"leavers,omitempty"`
 	Preamble []string       `json:"preamble,omitempty"` // what a run creates before its first step
 	Steps    []Step         `json:"steps"`
 	Objects  []ObjectChange `json:"objects"`
-	// Settings are those that the steps change in the database itself, in their order.
+	// Settings are the changes to database settings, in step order.
 	Settings []SettingChange `json:"settings,omitempty"`
 	DNS      DNSChanges      `json:"dns"`
 	Notes    []string        `json:"notes,omitempty"`
 	Refusals []Refusal       `json:"refusals,omitempty"`
-	// Held has the steps that are put off until every cluster answers again, no disk is at risk or members are replaced, while the rest
-	// of the plan runs.
+	// Held has the steps that are deferred until all clusters are available, no volume is at risk, or members are replaced. The rest of
+	// the plan runs.
 	Held []Held `json:"held,omitempty"`
-	// DisksAtRisk are the replicas whose disks go when their pods end: their volume claims are being deleted, or their volumes are lost.
+	// DisksAtRisk are the replicas that lose their volumes when their pods terminate, because their PVCs are terminating or lost.
 	DisksAtRisk []regions.ReplicaID `json:"disks_at_risk,omitempty"`
-	// ToReplace are the members that stay out until `quorate replace` brings them back.
+	// ToReplace are the members that only `quorate replace` can recover.
 	ToReplace []regions.ReplicaID `json:"to_replace,omitempty"`
-	// Without are regions that do not answer and that people gave up for this run: their clusters have no vote in its lock.
+	// Without are the unreachable regions that the user excluded from the lock quorum for this run.
 	Without []string `json:"without,omitempty"`
-	// ExpectsNodes: no step waits for a node that could take a replica back, since nodes are added once pods need them.
+	// ExpectsNodes is set if no step waits for a schedulable node, because nodes are added on demand.
 	ExpectsNodes bool `json:"expects_nodes,omitempty"`
-	// Unasked are fields of the topology by which a program or the database decides whether the plan may run, such as
-	// rollout.backupCommand, if nobody has asked yet. The run asks before anything else, and is refused if the answer forbids
-	// it.
+	// Unasked are the topology fields, such as rollout.backupCommand, whose checks were skipped during planning. The run makes them
+	// first, and is refused if one fails.
 	Unasked []string `json:"unasked,omitempty"`
-	// TakenBack is the run that put back what was there before the pod templates of this plan. They run again because somebody
-	// asked for that.
+	// TakenBack is the run that rolled back the pod templates that this plan re-applies at the user's request.
 	TakenBack string `json:"taken_back,omitempty"`
-	// Discards: it deletes disks that were given up, and does nothing else (BuildDiscard).
+	// Discards is set if the plan only deletes retained PVCs (see BuildDeleteRetainedPVCs).
 	Discards bool `json:"discards,omitempty"`
-	// Destroys: it removes the deployment from its clusters (BuildDestroy).
+	// Destroys is set if the plan removes the deployment from its clusters (see BuildDestroy).
 	Destroys bool    `json:"destroys,omitempty"`
 	Summary  Summary `json:"summary"`
-	// Outlook says how long the run takes, for whom it waits, and how to take it back. It is absent if there is no run.
+	// Outlook estimates the run. It is nil if the plan is empty or refused.
 	Outlook *Outlook `json:"outlook,omitempty"`
 }
 
 // Empty reports whether there is nothing to do. A plan with refusals is not empty.
 func (p *Plan) Empty() bool { return len(p.Steps) == 0 && len(p.Refusals) == 0 }
 
-// Promise says what the deployment promises to survive, and what it does survive, judged by what was seen.
+// Promise has the deployment's survival goal and its observed fault tolerance.
 type Promise struct {
 	Failure       regions.Failure  `json:"failure"`
 	WhileUpdating regions.Failure  `json:"while_updating"`
-	InForce       bool             `json:"in_force"` // false before the first initialisation: nothing is promised
-	Basis         string           `json:"basis"`    // declared | live: where the zones and nodes come from
-	AtRest        regions.Exposure `json:"at_rest"`  // with every replica up
-	Now           regions.Exposure `json:"now"`      // without the replicas that are down or cannot be seen
-	// Replication has the database's own rules by which the exposure of the steps is computed: one of each kind, the weakest
-	// first. Without any, survive.voters applies.
+	InForce       bool             `json:"in_force"` // false before the database is initialised
+	Basis         string           `json:"basis"`    // declared | live: the source of the zones and nodes
+	AtRest        regions.Exposure `json:"at_rest"`  // with every replica ready
+	Now           regions.Exposure `json:"now"`      // without the replicas that are down or unreachable
+	// Replication has the database's distinct replication rules, weakest first, which determine the steps' fault tolerance. If it is
+	// empty, survive.voters applies.
 	Replication []regions.Replication `json:"replication,omitempty"`
 	// Guaranteed is set if the scheduling rules of the manifests guarantee less than Failure and WhileUpdating.
 	Guaranteed *Guarantee `json:"guaranteed,omitempty"`
@@ -90,21 +87,20 @@ type Guarantee struct {
 	WhileUpdating regions.Failure `json:"while_updating"`
 }
 
-// ClusterView is one cluster as the planner saw it.
+// ClusterView is one cluster as the planner observed it.
 type ClusterView struct {
 	Name      string `json:"name"`
 	Region    string `json:"region"`
 	Reachable bool   `json:"reachable"`
-	Evacuated bool   `json:"evacuated,omitempty"` // its replicas have to stay away, and the plan leaves it alone
-	// NamespaceGoes: it answers, but its namespace is being deleted. It counts as unreachable until that is over.
+	Evacuated bool   `json:"evacuated,omitempty"` // its replicas stay stopped, and the plan skips it
+	// NamespaceGoes is set if the cluster's namespace is being deleted. The cluster counts as unreachable until the deletion finishes.
 	NamespaceGoes bool   `json:"namespace_goes,omitempty"`
 	Error         string `json:"error,omitempty"`
 	Version       string `json:"version,omitempty"`
 	Sandbox       bool   `json:"sandbox,omitempty"`
 }
 
-// DNSChanges are the names that the run adds or removes. The addresses of a new replica are not known before its pod exists, so
-// After may be empty.
+// DNSChanges are the records that the run adds or removes. After may be empty, because a new replica has no address until its pod exists.
 type DNSChanges struct {
 	Zone    string       `json:"zone"`
 	Changes []dns.Change `json:"changes"`
@@ -112,14 +108,14 @@ type DNSChanges struct {
 	Primaries []string `json:"primaries,omitempty"`
 }
 
-// Summary counts objects by what happens to them, and the disruptive steps.
+// Summary counts the plan's object changes and affected replicas.
 type Summary struct {
 	Create     int `json:"create"`
 	Update     int `json:"update"`
 	Delete     int `json:"delete"`
 	Disruptive int `json:"disruptive"`
-	Added      int `json:"added"`             // replicas that the run starts, brings back or adds
-	Removed    int `json:"removed,omitempty"` // replicas that leave for good
+	Added      int `json:"added"`             // replicas that the run starts, recovers or adds
+	Removed    int `json:"removed,omitempty"` // replicas that are removed permanently
 }
 
 // ObjectChange is what changes in one object, field by field.
@@ -128,7 +124,7 @@ type ObjectChange struct {
 	Object  regions.ObjectRef `json:"object"`
 	Action  string            `json:"action"` // create | update | delete | take-over
 	Fields  []FieldChange     `json:"fields,omitempty"`
-	// Note says what is unusual: a client-side difference, a shared ownership.
+	// Note explains a special case, such as a client-side diff or shared ownership.
 	Note string `json:"note,omitempty"`
 }
 
@@ -137,17 +133,17 @@ type FieldChange struct {
 	Path   string `json:"path"` // such as spec.template.spec.containers[db].image
 	Before any    `json:"before,omitempty"`
 	After  any    `json:"after,omitempty"`
-	// By says who set the value before, and when, if it was not quorate.
+	// By names the field manager that set the old value, and when, unless it was quorate.
 	By string `json:"by,omitempty"`
 }
 
-// SettingChange is a setting of the database itself before and after a step.
+// SettingChange is a database setting before and after a step.
 type SettingChange struct {
 	Step   string `json:"step"`
-	Name   string `json:"name"`             // as the database calls it
-	Before string `json:"before,omitempty"` // empty: not known, or not set
-	After  string `json:"after,omitempty"`  // empty: its default
-	// Unless: it stays as it is if somebody has set it already.
+	Name   string `json:"name"`             // the database's name for the setting
+	Before string `json:"before,omitempty"` // empty if unknown or unset
+	After  string `json:"after,omitempty"`  // empty for the default
+	// Unless is true if the step changes the setting only when it is unset.
 	Unless bool `json:"unless_set,omitempty"`
 }
 
@@ -158,6 +154,6 @@ type Refusal struct {
 	Step    string `json:"step,omitempty"`
 	Message string `json:"message"`
 	Hint    string `json:"hint,omitempty"`
-	// Stranger is the cluster that answers instead, if a cluster is refused as the wrong one.
+	// Stranger describes the cluster that the context points to, if that is not the recorded cluster.
 	Stranger *Stranger `json:"stranger,omitempty"`
 }

@@ -6,20 +6,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Installs reports whether there is a database after the plan that was not there before.
+// Installs reports whether the plan installs a new database.
 func (p *Plan) Installs() bool {
 	return !p.Promise.InForce && !p.Destroys && slices.ContainsFunc(p.Steps, func(s Step) bool { return s.ID == "ready" })
 }
 
-// Has reports whether any step of the plan has a trait.
+// Has reports whether the traits of any step match.
 func (p *Plan) Has(trait func(Traits) bool) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return trait(s.Traits()) })
 }
 
-// runs reports whether the plan has a step that runs a hook.
 func (p *Plan) runs(hook string) bool { return p.Has(func(t Traits) bool { return t.Hook == hook }) }
 
-// Final says what in the plan cannot be undone, one line per reason.
+// Final describes the steps that cannot be undone, one line per reason.
 func (p *Plan) Final() []string {
 	var reasons, first []string
 	more := map[string]int{}
@@ -42,7 +41,7 @@ func (p *Plan) Final() []string {
 	return reasons
 }
 
-// Leaving returns the replicas that the plan ends while their disks stay.
+// Leaving returns the replicas that the plan stops while keeping their PVCs.
 func (p *Plan) Leaving() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range p.Steps {
@@ -53,7 +52,7 @@ func (p *Plan) Leaving() []regions.ReplicaID {
 	return out
 }
 
-// Resizes reports whether the plan changes the size of a volume in a cluster, or of those that a StatefulSet makes there.
+// Resizes reports whether the plan resizes a PVC or a volumeClaimTemplate in a cluster.
 func (p *Plan) Resizes(cluster string) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Traits().Resizes && s.Cluster == cluster })
 }

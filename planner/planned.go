@@ -11,12 +11,11 @@ import (
 // Templates are pod templates by cluster and pool.
 type Templates map[string]map[string]map[string]any
 
-// PlannedTemplates returns the pod templates that the pools will have once their overlays are applied, as a dry run of the API
-// servers told. A pool without a dry run is missing.
+// PlannedTemplates returns the pools' pod templates after the apply, according to server-side dry runs. It omits pools without a dry run.
 func PlannedTemplates(in Input) Templates {
 	out := Templates{}
 	if in.LoseDisk != (regions.ReplicaID{}) {
-		return out // the plan applies none
+		return out // the plan applies no overlay
 	}
 	for _, o := range in.present() {
 		pools := map[string]map[string]any{}
@@ -31,10 +30,10 @@ func PlannedTemplates(in Input) Templates {
 	return out
 }
 
-// ForeignTemplate is a pod template that somebody changed after a plan was made. Pods that start now would use it.
+// ForeignTemplate reports a pod template that was changed after planning. New pods would use it.
 type ForeignTemplate struct {
 	Cluster, Pool string
-	Changes       []FieldChange // from the planned template to the present one, each with who made it
+	Changes       []FieldChange // from the planned template to the live one, each with its field manager
 }
 
 func (f *ForeignTemplate) Error() string {
@@ -50,8 +49,7 @@ func (f *ForeignTemplate) Error() string {
 		strings.Join(fields, "; "))
 }
 
-// NewestTemplate returns the template from which the controller of a StatefulSet creates new pods. It returns nil until the
-// controller has seen the newest spec.
+// NewestTemplate returns the template of the StatefulSet's update revision, or nil until the controller has observed the latest spec.
 func NewestTemplate(set regions.StatefulSetState) map[string]any {
 	if set.ObservedGeneration < set.Generation {
 		return nil
@@ -64,7 +62,7 @@ func NewestTemplate(set regions.StatefulSetState) map[string]any {
 	return nil
 }
 
-// Changed says how the newest template of a StatefulSet differs from the planned one. It returns nil if they are equal.
+// Changed compares a StatefulSet's latest template with the planned one. It returns nil if they are equal.
 func Changed(cluster string, set regions.StatefulSetState, planned map[string]any) *ForeignTemplate {
 	now := NewestTemplate(set)
 	if now == nil || planned == nil {
@@ -76,7 +74,7 @@ func Changed(cluster string, set regions.StatefulSetState, planned map[string]an
 	}
 	attribute(changes, set.TemplateWriters)
 	for i := range changes {
-		if changes[i].By == "" && len(set.TemplateWriters) > 0 { // nobody owns a field that was removed
+		if changes[i].By == "" && len(set.TemplateWriters) > 0 { // a removed field has no owner
 			last := slices.MaxFunc(set.TemplateWriters, func(a, b regions.FieldConflict) int { return a.Time.Compare(b.Time) })
 			changes[i].By = fmt.Sprintf("last modified by %q at %s", last.Manager, instant(last.Time))
 		}
@@ -84,7 +82,7 @@ func Changed(cluster string, set regions.StatefulSetState, planned map[string]an
 	return &ForeignTemplate{Cluster: cluster, Pool: set.Name, Changes: changes}
 }
 
-// inSet returns a pod template at its place in a StatefulSet, so that its fields have their whole paths.
+// inSet nests a pod template under spec.template, so that its fields have their full paths.
 func inSet(template map[string]any) map[string]any {
 	return map[string]any{"spec": map[string]any{"template": template}}
 }

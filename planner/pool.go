@@ -6,25 +6,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// pool is one StatefulSet of a site.
+// pool is one StatefulSet of a targetCluster.
 type pool struct {
 	site *site
 	name string
 	want int                       // replicas according to the topology
-	live *regions.StatefulSetState // nil: does not exist yet. Around pods without a StatefulSet, it is the one that a run will create.
-	// created is how many replicas were ever created: those that the live StatefulSet asks for, and those with volumes that are
-	// left although somebody scaled them away or deleted the StatefulSet.
+	live *regions.StatefulSetState // nil if it does not exist; with orphaned pods, the one that a run will create
+	// created is how many replicas were ever created: the live spec.replicas, plus those whose PVCs remain after a manual scale-down or
+	// deletion of the StatefulSet.
 	created int
-	// members is how many replicas the database counts on: those that were created, even if the topology now wants fewer. For
-	// an emptied cluster it is the number in the topology, since nothing else is left to tell. In a static cluster it is at
-	// least the number in the topology, since a replica that was never created is a member too.
+	// members is how many replicas the database expects: those that were created, even if the topology now has fewer. For an emptied
+	// cluster it is the topology's count. With static membership it is at least the topology's count, because a replica that was never
+	// created is a member too.
 	members int
-	// leftAlone: the partition was released, and nothing in the pool is to be changed.
+	// leftAlone is set if the partition is released and the plan does not change the pool.
 	leftAlone bool
-	// templateChanged: applying the desired object changes the live pod template.
+	// templateChanged is set if the apply changes the live pod template.
 	templateChanged bool
 	template        map[string]any // the desired template, as far as it is known
-	// target is the name of the revision that has the desired template. It is empty if the controller has yet to create it.
+	// target is the revision that has the desired template. It is empty if the controller has yet to create it.
 	target string
 	moves
 }
@@ -54,7 +54,7 @@ func newPool(pic *picture, s *site, size regions.PoolSize) *pool {
 	return p
 }
 
-// listed returns the highest ordinal of the pool that the database has on its list of members, plus one.
+// listed returns the pool's highest ordinal in the database's member list, plus one.
 func (p *pool) listed() int {
 	n := 0
 	for _, id := range p.site.state.Listed() {
@@ -76,7 +76,7 @@ func (p *pool) readTemplate(pic *picture) {
 		return
 	}
 	if object.Live == nil {
-		if FindSet(p.site.state, p.name) == nil { // it is created again
+		if FindSet(p.site.state, p.name) == nil { // it is recreated
 			p.readTakenUp(pic, object)
 		}
 		return
@@ -87,13 +87,13 @@ func (p *pool) readTemplate(pic *picture) {
 	case p.templateChanged:
 		p.target = revisionOf(p.live.Revisions, after)
 	case p.live.ObservedGeneration < p.live.Generation:
-		// The status is older than the spec, and so is the update revision in it.
+		// The status, including its update revision, is older than the spec.
 		p.target = revisionOf(p.live.Revisions, podTemplate(object.Live))
 	}
 }
 
-// claimedReplicas returns the highest ordinal of the pool with a volume claim plus one, whether the topology wants that replica
-// or not. It returns 0 if there is no claim.
+// claimedReplicas returns the pool's highest ordinal that has a PVC, plus one, regardless of the topology. It returns 0 if there is no
+// PVC.
 func claimedReplicas(state regions.ClusterState, pool string, sizes []regions.PoolSize) int {
 	names := make([]string, len(sizes))
 	for i, size := range sizes {
@@ -116,21 +116,17 @@ func (p *pool) replicas() int {
 	return p.live.Replicas
 }
 
-// id returns the identity of one of the pool's replicas.
 func (p *pool) id(ordinal int) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: p.site.name, Pool: p.name, Ordinal: ordinal}
 }
 
-// pod returns a replica's pod, or nil if there is none.
 func (p *pool) pod(ordinal int) *regions.PodState { return FindPod(p.site.state, p.id(ordinal)) }
 
-// serves reports whether a replica was seen to serve.
 func (p *pool) serves(ordinal int) bool {
 	pod := p.pod(ordinal)
 	return pod != nil && pod.Up()
 }
 
-// firstReplicas returns the first n replicas.
 func (p *pool) firstReplicas(n int) []regions.ReplicaID {
 	out := make([]regions.ReplicaID, n)
 	for i := range out {
@@ -139,9 +135,9 @@ func (p *pool) firstReplicas(n int) []regions.ReplicaID {
 	return out
 }
 
-// outdated returns the ordinals of the replicas that do not run the desired template yet. The highest comes first, as in the
-// controller's own updates. A pod that is missing or terminating counts too, unless it can only come back with the desired
-// template: with which template it comes back depends on the partition at that moment.
+// outdated returns the ordinals that do not run the desired template, highest first, as in the controller's own updates. A missing or
+// terminating pod counts too, unless it can only be recreated from the desired template: its template depends on the partition at that
+// moment.
 func (p *pool) outdated() []int {
 	if p.live == nil || p.leftAlone {
 		return nil
@@ -159,17 +155,16 @@ func (p *pool) outdated() []int {
 	return out
 }
 
-// rollsByItself reports whether a healthy outdated replica is above the partition, so that its controller may take it down at
-// any moment, whatever else is down by then.
+// rollsByItself reports whether a healthy outdated replica is at or above the partition, so that its controller may restart it at any
+// time, even while other replicas are down.
 func (p *pool) rollsByItself() bool {
 	return slices.ContainsFunc(p.outdated(), func(ordinal int) bool { return ordinal >= p.live.Partition && p.serves(ordinal) })
 }
 
-// released reports whether the partition was released.
 func (p *pool) released() bool { return p.live != nil && Released(p.site.state, *p.live) }
 
-// leaveAlone reports whether the pool is left to its controller: it was released, and nothing in it is to be changed. If
-// somebody else began an update there, it is theirs to finish.
+// leaveAlone reports whether the partition is released and the plan changes nothing in the pool. An update that was started outside
+// quorate is left to the controller.
 func (p *pool) leaveAlone() bool {
 	s := p.site
 	if !p.released() || p.want != p.members || p.replicas() != p.members {
@@ -179,8 +174,8 @@ func (p *pool) leaveAlone() bool {
 	return object == nil || object.Rejected == "" && objectChange(s.name, *object) == nil
 }
 
-// deleted reports whether the record has the pool's StatefulSet, but neither the StatefulSet nor any of its volumes exists. All
-// StatefulSets are created before the first replica starts.
+// deleted reports whether the inventory lists the StatefulSet, but neither it nor any of its PVCs exists. All StatefulSets are created
+// before the first replica starts.
 func (p *pool) deleted() bool {
 	s := p.site
 	return p.live == nil && p.created == 0 && p.want > 0 && slices.ContainsFunc(s.state.Record.Inventory, func(ref regions.ObjectRef) bool {
@@ -188,13 +183,12 @@ func (p *pool) deleted() bool {
 	})
 }
 
-// byHand reports whether somebody other than a run set the pool's number of replicas. A manager that sets another value becomes
-// the only owner of the field; a run that takes the field over shares it.
+// byHand reports whether another field manager set spec.replicas. A manager that sets a different value becomes the only owner, whereas a
+// run that takes over the field shares it.
 func (p *pool) byHand() bool {
 	return p.live != nil && len(p.live.ReplicasManagers) > 0 && !slices.Contains(p.live.ReplicasManagers, RolloutManager)
 }
 
-// claimsFrom returns the names of the pool's volume claims for the ordinals from first on.
 func (p *pool) claimsFrom(first int) []string {
 	s := p.site
 	var out []string

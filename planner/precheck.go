@@ -119,7 +119,7 @@ func (pic *picture) retentionRefusal(s *site) *Refusal {
 	if slices.Contains(pic.VolumesDenied, s.name) {
 		return new(volumesDenied(s.name, ids))
 	}
-	claims = slices.DeleteFunc(claims, func(c regions.ClaimState) bool { return c.Terminating }) // too late to leave these in place
+	claims = slices.DeleteFunc(claims, func(c regions.ClaimState) bool { return c.Terminating }) // too late to keep their names
 	result, writes := pic.Prechecks[s.name], retainWrites(s, claims)
 	denial, exceeded := firstDenial(result, writes), exceededQuota(result.Quotas, retainDemand(claims))
 	refusal := &Refusal{

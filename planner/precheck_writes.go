@@ -132,7 +132,6 @@ func reclaimPolicyWrite(volume, policy string) regions.PlannedWrite {
 
 func hasVolume(claim regions.ClaimState) bool { return claim.Volume != "" && !claim.Lost() }
 
-// claimsOf returns the PVCs of a replica.
 func claimsOf(state regions.ClusterState, id regions.ReplicaID) []regions.ClaimState {
 	return slices.DeleteFunc(slices.Clone(state.Claims), func(c regions.ClaimState) bool { return !regions.ClaimOf(state, c, id) })
 }

@@ -9,19 +9,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ExposureNow returns what could fail safely now. Replicas that do not serve count as down, and so do those that nobody can see.
+// ExposureNow returns the failures that the database tolerates now. Replicas that are not ready or are unreachable count as down.
 func ExposureNow(t *regions.Topology, states []regions.ClusterState) regions.Exposure {
 	return ExposureUnder(nil, t, states)
 }
 
-// ExposureUnder is ExposureNow by the rules that the database reported; without any, by those of the topology.
+// ExposureUnder is like CurrentFaultTolerance, but uses the replication rules that the database reported, if any.
 func ExposureUnder(rules []regions.Replication, t *regions.Topology, states []regions.ClusterState) regions.Exposure {
 	members := regions.MembersNow(t, states, regions.UnaskedStay)
 	members.Layout.Replication = regions.Kinds(rules)
 	return members.Exposure()
 }
 
-// ExposureShown is ExposureUnder for people who watch members come and go (regions.Membership.Moved).
+// ExposureShown is like FaultToleranceWithRules, but accounts for membership changes in progress ([regions.Membership.Moved]).
 func ExposureShown(
 	rules []regions.Replication, t *regions.Topology, states []regions.ClusterState, known regions.Departures,
 ) regions.Exposure {
@@ -30,13 +30,13 @@ func ExposureShown(
 	return members.Exposure()
 }
 
-// promise records in the draft who is down before the run and what may fail then. Before the first initialisation nothing is
-// promised: there are no members yet, and the layout is the declared one.
+// promise records which replicas are down before the run, and the resulting fault tolerance. Before the initialisation the survival goal
+// does not apply, and the layout is the declared one.
 func (d *draft) promise(pic *picture) {
 	survive := pic.Topology.Spec.Survive
 	p := Promise{
 		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: basisDeclared,
-		InForce: pic.initialised || pic.incomplete(), // a replica that nobody could see may have data as well
+		InForce: pic.initialised || pic.incomplete(), // an unavailable cluster may have data
 	}
 	layout := regions.DeclaredLayout(pic.Topology)
 	if pic.CheckManifests {
@@ -53,7 +53,7 @@ func (d *draft) promise(pic *picture) {
 		d.members.Layout.Replication = p.Replication
 	}
 	shown := d.members
-	if shown.Layout.Model == regions.ModelQuorumGroup { // a member without a vote is not missed
+	if shown.Layout.Model == regions.ModelQuorumGroup { // a non-voting member does not affect quorum
 		shown = shown.Moved(pic.answers, nil)
 	}
 	shown.Layout = pic.withRecordedGoal(shown.Layout)
@@ -78,13 +78,13 @@ func weakerGuarantee(t *regions.Topology, worst regions.Layout) *Guarantee {
 	return &g
 }
 
-// Where the zones and nodes of a promise come from.
+// The values of SurvivalGoal.Basis.
 const (
 	basisDeclared = "declared"
 	basisLive     = "live"
 )
 
-// BreaksPromise says in words how an exposure falls short of what is promised while updating. It is empty if the promise is kept.
+// BreaksPromise describes how a fault tolerance falls short of the goal during updates, or returns "" if it meets the goal.
 func BreaksPromise(e regions.Exposure, promise regions.Failure) string {
 	switch {
 	case !e.Available():
@@ -95,12 +95,12 @@ func BreaksPromise(e regions.Exposure, promise regions.Failure) string {
 	return ""
 }
 
-// keepsPromise reports whether a step may be in the plan. If the step breaks the promise, the plan is refused; while a cluster
-// is silent, only the step is put off, and the rest goes on. Taking down a replica that is down already is always allowed,
-// since that is how it is repaired.
+// keepsPromise reports whether a step stays in the plan. A step that violates the survival goal refuses the plan; while a cluster is
+// unavailable, the step is deferred instead. Restarting a replica that is already down is always allowed, because that is how it is
+// repaired.
 func (d *draft) keepsPromise(s Step) bool {
 	free := !slices.ContainsFunc(s.Disrupts, func(id regions.ReplicaID) bool { return !d.members.Down[id] })
-	// Where the members cannot be what the topology says, the promise would be judged by replicas that there will never be.
+	// If the membership change is refused, the goal would be evaluated for replicas that will never exist.
 	moot := slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Code == codeMembersChanged })
 	if free || moot || !d.plan.Promise.InForce {
 		return true
@@ -126,7 +126,6 @@ func (d *draft) keepsPromise(s Step) bool {
 	return true
 }
 
-// promiseHint says what to do about a step that would break the promise.
 func (d *draft) promiseHint(e regions.Exposure) string {
 	weakest, found := d.members.Layout.Weakest()
 	switch {
@@ -146,7 +145,7 @@ func (d *draft) promiseHint(e regions.Exposure) string {
 	return "lower survive.whileUpdating in the topology, or add replicas or regions"
 }
 
-// weakestText names the database's own rule with the weakest guarantee, if it is weaker than the topology declares.
+// weakestText names the database's weakest replication rule, if it is weaker than the topology declares.
 func (d *draft) weakestText() string {
 	weakest, found := d.members.Layout.Weakest()
 	switch {
@@ -160,7 +159,7 @@ func (d *draft) weakestText() string {
 	return fmt.Sprintf(". The database has %d voters of %s, but survive.voters is %d", weakest.Voters, weakest.Of, d.members.Layout.Voters)
 }
 
-// notePromise notes if the promise is not kept even with every replica up.
+// notePromise adds a note if the goal is not met even with every replica ready.
 func notePromise(pic *picture, d *draft) {
 	switch p := d.plan.Promise; {
 	case p.Basis != basisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// anyDeployment draws a layout of one to three regions, of one or two clusters
-// each, with small pools.
+// anyDeployment generates one to three regions, each with one or two small clusters.
 func anyDeployment(r *rapid.T) string {
 	var regions []string
 	for i := range rapid.IntRange(1, 3).Draw(r, "regions") {
@@ -26,8 +25,8 @@ func anyDeployment(r *rapid.T) string {
 	return strings.Join(regions, "; ")
 }
 
-// anyWorld draws a deployment in the middle of something: an installation that crashed at any point, or a database whose pods
-// run either template, are down or cannot pull an image, with any partition that a run or a person may have left.
+// anyWorld generates an installation that crashed at any step, or a database in mid-update: its pods run either template, are down or
+// cannot pull an image, and its partitions are arbitrary.
 func anyWorld(r *rapid.T) *world {
 	profile := rapid.SampledFrom([]string{"generic", "cockroachdb", "etcd"}).Draw(r, "profile")
 	var locality []string
@@ -54,7 +53,7 @@ func anyWorld(r *rapid.T) *world {
 	return w
 }
 
-// anySet draws one pool of a database that runs A and was on its way to B or Z.
+// anySet generates the state of one pool during an update from A to B or Z.
 func anySet(r *rapid.T, replicas int) string {
 	next := rapid.SampledFrom([]string{"A", "B", "Z"}).Draw(r, "template")
 	partition := rapid.IntRange(0, replicas).Draw(r, "partition")
@@ -77,8 +76,7 @@ func anySet(r *rapid.T, replicas int) string {
 	return fmt.Sprintf("template=%s current=%s partition=%d pods=%s", next, current, partition, strings.Join(pods, ","))
 }
 
-// TestAnyPlan: whatever the state, a plan is well formed and reproducible, and if everything that can work does, it leads to a
-// state in which the next plan is empty.
+// From any state, a plan is well formed and deterministic, and after a successful run the next plan is empty.
 func TestAnyPlan(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
@@ -88,7 +86,7 @@ func TestAnyPlan(t *testing.T) {
 			r.Fatalf("the same input gave two plans:\n%s\nand\n%s", first, second)
 		}
 		checkPlan(r, p)
-		if len(p.Refusals) > 0 { // too small to restart anything, or to lose another replica beside those that are down
+		if len(p.Refusals) > 0 { // too few replicas are up to restart one
 			if got := refused(p); !slices.Equal(got, []string{"breaks-promise"}) {
 				r.Fatalf("refused with %v", got)
 			}
@@ -106,8 +104,7 @@ func TestAnyPlan(t *testing.T) {
 	})
 }
 
-// TestAnySilence: a plan that is made while one of the clusters is silent does not touch that cluster, initialises nothing, and
-// does not panic.
+// The plan must also not initialise the database.
 func TestAnySilence(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
@@ -124,7 +121,7 @@ func TestAnySilence(t *testing.T) {
 	})
 }
 
-// TestUsualUpdate: the usual CockroachDB layout updates without complaints, and during each step a zone may fail, but not a region.
+// With the standard CockroachDB layout, each update step tolerates the loss of a zone, but not of a region.
 func TestUsualUpdate(t *testing.T) {
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
 	w.image = "B"

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// MayRun returns the replicas in whose pods the database may be running. A pod counts as pending or waiting even if only
-// another of its containers does not start, so pending pods with an address are included.
+// MayRun returns the replicas whose database process may be running. It includes Pending pods with an IP address, because a pod is
+// Pending even if only another container fails to start.
 func MayRun(states []regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range states {
@@ -23,8 +23,8 @@ func MayRun(states []regions.ClusterState) []regions.ReplicaID {
 	return out
 }
 
-// MayServe says why the database may have a quorum. It is empty only if every cluster answered, and either no pod runs or the
-// database was asked in every running pod and always said that it has no quorum.
+// MayServe explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod reported
+// that there is no quorum.
 func MayServe(profile kustomize.Profile, silent []string, running []regions.ReplicaID, answers []QuorumAnswer) string {
 	switch {
 	case len(silent) > 0:
@@ -51,8 +51,8 @@ func MayServe(profile kustomize.Profile, silent []string, running []regions.Repl
 	return strings.Join(doubts, "; ")
 }
 
-// AsksQuorum returns the replicas that have to be asked whether the database has a quorum: all that may run, if replicas are
-// missing and too few of the others are ready. It returns none if the answer would change nothing.
+// AsksQuorum returns all possibly running replicas if some are missing and too few are ready. It returns nil if their responses would not
+// affect the plan.
 func AsksQuorum(in Input) []regions.ReplicaID {
 	pic := newPicture(in)
 	states, silent := pic.whole()
@@ -63,7 +63,7 @@ func AsksQuorum(in Input) []regions.ReplicaID {
 	return MayRun(states)
 }
 
-// whole returns the states of all clusters that answered, including evacuated ones, and the names of those that did not answer.
+// whole returns the states of the reachable clusters, including evacuated ones, and the names of the unreachable clusters.
 func (in Input) whole() (states []regions.ClusterState, silent []string) {
 	for _, c := range in.Topology.OrderedClusters() {
 		if o := in.seen(c.Name); o.Unreachable == "" {
@@ -75,7 +75,6 @@ func (in Input) whole() (states []regions.ClusterState, silent []string) {
 	return states, silent
 }
 
-// mayServe says why the database may have a quorum. It is empty if it certainly has none.
 func (in Input) mayServe() string {
 	states, silent := in.whole()
 	return MayServe(in.Profile, silent, MayRun(states), in.Quorum)

@@ -9,16 +9,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Successor is a rebuilt cluster, with the former clusters that it replaces.
+// Successor is a rebuilt cluster, with the previous clusters that it replaces.
 type Successor struct {
-	Cluster string   `json:"cluster"` // its name
-	UID     string   `json:"uid"`     // with which it was shown
-	Former  []string `json:"former"`  // the UIDs of the clusters that it replaces, sorted
+	Cluster string   `json:"cluster"`
+	UID     string   `json:"uid"`    // the UID that the user was shown
+	Former  []string `json:"former"` // the UIDs of the clusters that it replaces, sorted
 }
 
-// saidRebuilt reports whether somebody said that the cluster that answers was rebuilt and replaces the recorded one. That
-// statement is only valid for the UID that the person was shown. It counts while the cluster is empty, and also if the
-// cluster's own record already has its UID: then the statement was recorded in part, or another record is wrong.
+// saidRebuilt reports whether the user declared that this cluster replaces the recorded one. The declaration applies only to the UID that
+// the user was shown. It is accepted while the cluster is empty, or if the cluster's own state ConfigMap already has its UID: the rebuild
+// was then partly recorded, or another state ConfigMap is wrong.
 func (in Input) saidRebuilt(state regions.ClusterState, recorded string) bool {
 	shown, said := in.Rebuilt[state.Cluster]
 	return said && (shown == "" || shown == state.UID) && mayBeRebuilt(state, recorded)
@@ -29,7 +29,7 @@ func mayBeRebuilt(state regions.ClusterState, recorded string) bool {
 		state.Record.Rebuilt[state.Cluster].Replaces(recorded, state.UID)
 }
 
-// Shown returns the clusters of Rebuilt with their present UIDs: if a cluster is rebuilt once more, somebody has to say so again.
+// Shown returns Input.Rebuilt with the current UIDs filled in, so that another rebuild must be declared again.
 func (in Input) Shown() map[string]string {
 	out := maps.Clone(in.Rebuilt)
 	for _, o := range in.Observed {
@@ -40,7 +40,7 @@ func (in Input) Shown() map[string]string {
 	return out
 }
 
-// recordRebuilt records which clusters were rebuilt, before any cluster gets its objects. From then on nobody has to say it again.
+// recordRebuilt runs before any objects are applied. Later runs do not need --rebuilt.
 func recordRebuilt(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if s.away() {
@@ -60,7 +60,7 @@ func recordRebuilt(pic *picture, d *draft) {
 	}
 }
 
-// formerUIDs returns all former UIDs of a cluster that any record knows, sorted.
+// formerUIDs returns all of a cluster's previous UIDs in any state ConfigMap, sorted.
 func formerUIDs(now regions.ClusterState, states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
@@ -81,7 +81,7 @@ func (pic *picture) hasCurrentClusterUIDs(s *site) bool {
 	})
 }
 
-// refuseNotRebuilt refuses --rebuilt for a cluster that is the recorded one, or that nobody can look at.
+// refuseNotRebuilt refuses --rebuilt for a cluster that has the recorded UID, or is unavailable.
 func refuseNotRebuilt(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if _, said := pic.Rebuilt[s.name]; !said {
@@ -98,7 +98,7 @@ func refuseNotRebuilt(pic *picture, d *draft) {
 			refusal.Message = fmt.Sprintf("--rebuilt %s: cluster %s is unreachable, so its UID cannot be verified", s.name, s.name)
 			refusal.Hint = "wait until " + s.name + " is reachable, then re-run the command"
 		case recorded != "" || pic.isRecordedAsRebuilt(s):
-			continue // it is refused as the wrong cluster, or --rebuilt counts
+			continue // either --rebuilt applies, or the cluster is refused as the wrong one
 		case len(formerUIDs(s.state, pic.answers)) == 0 && !pic.isRecordedByOtherCluster(s):
 			refusal.Message = fmt.Sprintf("--rebuilt %s: no other cluster has recorded a cluster named %s in its state ConfigMap, so %s "+
 				"cannot be marked as rebuilt", s.name, s.name, s.name)
@@ -123,9 +123,9 @@ func (pic *picture) isRecordedByOtherCluster(s *site) bool {
 	})
 }
 
-// refuseForgotten refuses if only clusters that cannot be asked may know what the latest runs agreed on. An emptied cluster has
-// a vote in the lock, but has forgotten what it agreed to. If the emptied and the silent clusters alone could have agreed on
-// something, nobody is left who knows it.
+// refuseForgotten refuses if only unreachable clusters may have the lock's latest state. An emptied cluster votes in the lock quorum, but
+// has lost its Lease. If the emptied and the unreachable clusters together form a quorum, no reachable cluster need know what they agreed
+// on.
 func refuseForgotten(pic *picture, d *draft) {
 	electorate := regions.StandingNow(pic.Topology, pic.answers).Without(ClustersOf(pic.Topology, pic.Without))
 	answers := func(cluster string) bool { return slices.Contains(d.plan.Answering(), cluster) }
@@ -151,7 +151,8 @@ func refuseForgotten(pic *picture, d *draft) {
 	})
 }
 
-// SetAside returns the observations of an input as the plan sees them; see setAside.
+// SetAside returns the observations as the planner uses them: an evacuated cluster that was replaced, or has lost its namespace, counts
+// as unreachable.
 func SetAside(in Input) []Observation {
 	out := slices.Clone(in.Observed)
 	for i, o := range out {
@@ -160,9 +161,8 @@ func SetAside(in Input) []Observation {
 	return out
 }
 
-// setAside hides what was seen of an evacuated cluster that cannot be used before its region is restored: another Kubernetes
-// cluster answers there by now, or the deployment's namespace is gone. Such a cluster counts as silent and has no vote on who
-// may run.
+// setAside hides an evacuated cluster that cannot be used until its region is restored, because its context points to a different cluster
+// or its namespace is gone. The cluster counts as unreachable, and has no vote in the lock quorum.
 func (in Input) setAside(o Observation) Observation {
 	if o.Unreachable != "" || !in.evacuated(o.Cluster) {
 		return o
@@ -182,7 +182,7 @@ func (in Input) setAside(o Observation) Observation {
 	return Observation{Cluster: o.Cluster, State: state, Unreachable: reason}
 }
 
-// everybody returns the states of all clusters that answered, including evacuated ones.
+// everybody includes evacuated clusters.
 func (in Input) everybody() []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, o := range in.Observed {
@@ -193,7 +193,7 @@ func (in Input) everybody() []regions.ClusterState {
 	return out
 }
 
-// returns returns how many replicas of the pool an earlier run had to bring back after the cluster had been emptied.
+// returns returns how many of the pool's replicas an earlier run set out to recreate in an emptied cluster.
 func (p *pool) returns() int {
 	return p.site.state.Record.Returns(regions.PoolSize{Name: p.name, Replicas: p.want})
 }

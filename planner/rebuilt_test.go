@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// remade returns an edit that rebuilds a cluster: it has lost everything and has a new UID.
+// remade returns an edit that wipes a cluster and gives it a new UID.
 func remade(cluster, uid string) func(*world) {
 	return func(w *world) {
 		wipe(cluster)(w)
@@ -20,7 +20,7 @@ func remade(cluster, uid string) func(*world) {
 	}
 }
 
-// TestRebuiltWord: --rebuilt counts only for the very cluster that was shown, as long as it is empty.
+// --rebuilt applies only to the cluster UID that the plan showed, and only while that cluster is empty.
 func TestRebuiltWord(t *testing.T) {
 	type words = map[string]string
 	three := deployment(t, "cockroachdb", three, promised)
@@ -57,7 +57,6 @@ func TestRebuiltWord(t *testing.T) {
 	golden.Assert(t, said.String(), "rebuilt.golden")
 }
 
-// TestSavedRebuiltWord: a saved plan keeps --rebuilt for the cluster for which it was given.
 func TestSavedRebuiltWord(t *testing.T) {
 	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(remade("use1", "second"))
 	in := w.input()

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseUnsafe refuses what may never run, whatever the steps are.
+// refuseUnsafe runs the checks that do not depend on the plan's steps.
 func refuseUnsafe(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		refuseShapes(d, s)
@@ -35,7 +35,7 @@ func refuseUnsafe(pic *picture, d *draft) {
 	}
 }
 
-// clusterChecks returns the checks that each cluster that answered has to pass.
+// clusterChecks returns the checks that each available cluster must pass.
 func clusterChecks(s *site) []func(*picture, *draft, *site) {
 	if s.leaves {
 		return []func(*picture, *draft, *site){refuseScaleIn, refuseOnDelete, refuseLoosePods}
@@ -47,8 +47,8 @@ func clusterChecks(s *site) []func(*picture, *draft, *site) {
 	}
 }
 
-// NoNameServer returns the refusal of a plan outside of a sandbox whose topology names no name server for the replicas' names.
-// It returns false if the topology names one.
+// NoNameServer returns the refusal for a topology that configures no DNS server, or false if it configures one. The refusal does not
+// apply in a sandbox.
 func NoNameServer(t *regions.Topology) (Refusal, bool) {
 	if len(t.NameServers()) > 0 || t.NameServerInCluster() != nil {
 		return Refusal{}, false
@@ -77,7 +77,7 @@ func refuseWrongClusters(pic *picture, d *draft) {
 	refuseNotRebuilt(pic, d)
 }
 
-// refuseDroppedObjects refuses if an object with data is missing from the overlay: such objects are never pruned.
+// refuseDroppedObjects refuses if an object that may hold data is missing from the overlay. Such objects are never pruned.
 func refuseDroppedObjects(pic *picture, d *draft, s *site) {
 	for _, ref := range s.owned(s.dropped()) {
 		if !hasData(ref) || pic.isPreviousLocalityStatefulSet(ref) {
@@ -91,7 +91,7 @@ func refuseDroppedObjects(pic *picture, d *draft, s *site) {
 	}
 }
 
-// refuseShapes refuses desired StatefulSets that cannot be rolled out by their partition.
+// refuseShapes refuses StatefulSets that are not pools, or cannot be rolled out by partition.
 func refuseShapes(d *draft, s *site) {
 	for _, object := range s.desired {
 		ref := RefOf(object)
@@ -124,8 +124,8 @@ func updateStrategy(set map[string]any) string {
 	return text
 }
 
-// refuseOnDelete refuses a live StatefulSet that is OnDelete: its partition cannot be held, and giving it RollingUpdate without
-// a partition would let its controller restart pods at once.
+// refuseOnDelete refuses a live StatefulSet with updateStrategy OnDelete. Its partition cannot be pinned, and switching to RollingUpdate
+// without a partition would restart pods immediately.
 func refuseOnDelete(_ *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		if p.live == nil || !p.live.OnDelete {

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseTakenBack refuses pod templates that a rollback has taken back: they must not start again just because somebody, or a
-// timer, applies the same file once more. If somebody wants that, the plan says so, since others may read a saved plan.
+// refuseTakenBack keeps a user or a scheduled job from re-applying rolled-back pod templates by accident. With --reapply it adds a note,
+// for reviewers of a saved plan.
 func refuseTakenBack(pic *picture, d *draft) {
 	votes := regions.VotesOf(pic.Topology, ClustersOf(pic.Topology, pic.Without))
 	run := votes.TakenBack(pic.everybody(), SetsDigest(pic.Desired), pic.Now)
@@ -46,8 +46,8 @@ func refuseTakenBack(pic *picture, d *draft) {
 	}
 }
 
-// SetsDigest identifies the StatefulSets of all clusters, except for their numbers of replicas. Which authorities the replicas
-// trust is not part of it either, since that depends on the clusters.
+// SetsDigest identifies the StatefulSets of all clusters. It excludes their replica counts, and the trust annotation, which depends on
+// cluster state.
 func SetsDigest(desired map[string][]map[string]any) string {
 	sets := map[string]any{}
 	for cluster, objects := range desired {
@@ -61,7 +61,7 @@ func SetsDigest(desired map[string][]map[string]any) string {
 	return digestOf(sets)
 }
 
-// lacking returns the object without one field. The object itself stays as it is.
+// lacking returns a copy of the object without the field at path.
 func lacking(object map[string]any, path ...string) map[string]any {
 	out := maps.Clone(object)
 	if len(path) == 1 {
@@ -78,8 +78,7 @@ func lacking(object map[string]any, path ...string) map[string]any {
 	return out
 }
 
-// DowngradeAsks returns the question for the version of the data, if another version of the database is about to run. It
-// returns nil if there is none.
+// DowngradeAsks returns the query for the data version if the plan changes the database version, and otherwise nil.
 func DowngradeAsks(in Input) *kustomize.Hook {
 	rules := in.Commands().Upgrade
 	how := rules.Finalization
@@ -99,13 +98,12 @@ func DowngradeAsks(in Input) *kustomize.Hook {
 	return &how.Version
 }
 
-// lowers reports whether an update goes back to an earlier minor version.
 func lowers(u upgrade) bool {
 	from, to := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
 	return from != "" && to != "" && semver.Compare(to, from) < 0
 }
 
-// refuseFinalized refuses to put back a version of the database that can no longer read the data: its first replica would not start.
+// refuseFinalized refuses a database version that can no longer read the data, because its first replica would not start.
 func refuseFinalized(pic *picture, d *draft) {
 	data := semver.MajorMinor("v" + pic.DataVersion)
 	for _, u := range pic.imageChanges() {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What a rollback has taken back is refused, and if the rollback has not finished, the hint says how to finish it.
+// If the rollback is unfinished, the hint says how to finish it.
 func TestTakenBackRefusal(t *testing.T) {
 	t.Parallel()
 	for outcome, next := range map[regions.Outcome]string{
@@ -32,7 +32,7 @@ func TestTakenBackRefusal(t *testing.T) {
 		assert.DeepEqual(t, refused(p), []string{"taken-back"})
 		assert.Assert(t, strings.Contains(p.Refusals[0].Hint, next), "%q: %s", outcome, p.Refusals[0].Hint)
 		in := w.input()
-		in.Again = true // the plan says so
+		in.Again = true // --reapply
 		p = planner.Build(in)
 		assert.Equal(t, len(p.Refusals), 0)
 		assert.Equal(t, p.TakenBack, "back")

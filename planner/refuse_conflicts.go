@@ -8,13 +8,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ForcedObject is an object in which an apply overwrites the values of other field managers, because the user named them.
+// ForcedObject is an object in which an apply overwrites the values of field managers that the user named.
 type ForcedObject struct {
 	Object   regions.ObjectRef `json:"object"`
 	Managers []string          `json:"managers"` // sorted
 }
 
-// refuseConflicts says which managers own which fields with other values, since when, and how to decide.
+// refuseConflicts adds a refusal for each field manager that owns conflicting values and is not forced.
 func refuseConflicts(pic *picture, d *draft, s *site, o regions.ObjectState) {
 	forced := pic.forces(o)
 	for _, manager := range conflictManagers(o.Conflicts) {
@@ -56,7 +56,6 @@ func conflictFields(conflicts []regions.FieldConflict, manager string) []string 
 	return out
 }
 
-// kubectlGet returns the command that shows an object with its field managers.
 func kubectlGet(c regions.Cluster, ref regions.ObjectRef) string {
 	namespace := ""
 	if ref.Namespace != "" {
@@ -66,7 +65,7 @@ func kubectlGet(c regions.Cluster, ref regions.ObjectRef) string {
 		strings.ToLower(ref.Kind), ref.Name)
 }
 
-// since says when a manager wrote last, according to managedFields.
+// since describes a manager's last write according to managedFields.
 func since(conflicts []regions.FieldConflict, manager string) string {
 	for _, c := range conflicts {
 		if c.Manager == manager && !c.Time.IsZero() {

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseScaleIn refuses a topology that wants fewer replicas than exist, counting those of which only the volumes are left, if the
-// plan does not remove them: somebody added them by hand, or it is not known how they leave the database.
+// refuseScaleIn refuses a topology with fewer replicas than exist, counting leftover PVCs, if the plan cannot remove them: they were
+// added manually, or quorate cannot decommission members of this database.
 func refuseScaleIn(pic *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		switch {
@@ -42,7 +42,6 @@ func refuseScaleIn(pic *picture, d *draft, s *site) {
 	}
 }
 
-// whyNoRemoval says why the plan cannot remove replicas.
 func (pic *picture) whyNoRemoval() string {
 	switch {
 	case !pic.initialised:
@@ -79,7 +78,7 @@ func (pic *picture) manualScaleUpHint(p *pool) string {
 		place, ShellWord(s.cluster.Context), s.cluster.Namespace, p.name, p.want, claims)
 }
 
-// noteHistory says which replicas were lost or removed by hand: the plan brings them back.
+// noteHistory notes the replicas that were lost or removed manually, and that the plan recreates.
 func noteHistory(pic *picture, d *draft, s *site) {
 	name := s.name
 	if s.emptied && !pic.Topology.RunsListMembers() {
@@ -89,11 +88,11 @@ func noteHistory(pic *picture, d *draft, s *site) {
 	}
 	for _, p := range s.pools {
 		switch {
-		case p.replicas() >= p.members, p.deleted(), pic.leaves(s.region): // an evacuation, which this plan ends, keeps them away
+		case p.replicas() >= p.members, p.deleted(), pic.leaves(s.region): // stopped by an evacuation that this plan ends
 		case p.created < p.returns():
 			d.note(fmt.Sprintf("%s: an earlier run did not finish recreating the replicas of StatefulSet %s. The missing replicas count "+
 				"as down and are started first", name, p.name))
-		case p.created < p.members && pic.addsStaticMembers(p): // this is refused elsewhere
+		case p.created < p.members && pic.addsStaticMembers(p): // refused elsewhere
 		case p.created < p.members:
 			d.note(fmt.Sprintf("%s: the installation did not finish: %s of StatefulSet %s never started. The missing replicas count as "+
 				"down and are started first", name, replicaCount(p.members-p.created), p.name))
@@ -107,8 +106,8 @@ func noteHistory(pic *picture, d *draft, s *site) {
 	}
 }
 
-// checkNotLooked notes what quorate could not read: it may exist all the same. It refuses an installation if the database may
-// already run in another namespace, since a second one would be created beside it.
+// checkNotLooked notes the resources that quorate has no permission to read. It refuses an installation if the database may already run
+// in another namespace, because that would create a second database.
 func checkNotLooked(pic *picture, d *draft, s *site) {
 	state := s.state
 	descriptions := map[string]string{
@@ -131,9 +130,8 @@ func checkNotLooked(pic *picture, d *draft, s *site) {
 	})
 }
 
-// refuseUnfinishedInit refuses a new template if an earlier run began to initialise the database but did not record how that
-// ended: the volumes may contain a database. Pods with an earlier template would all be replaced at once, which is only right
-// for databases that are known to be empty.
+// refuseUnfinishedInit refuses a new pod template if an earlier run started to initialise the database without recording the result. The
+// volumes may then hold data, and replacing all outdated pods at once is safe only for an empty database.
 func refuseUnfinishedInit(pic *picture, d *draft, p *pool) bool {
 	s := p.site
 	run, replica := pic.initIntent()

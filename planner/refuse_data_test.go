@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestRefusedShrinking: an edit of the file never removes a replica, whatever somebody did to its StatefulSet before.
+// With the generic profile, a topology edit never removes a replica, regardless of earlier manual changes to its StatefulSet.
 func TestRefusedShrinking(t *testing.T) {
 	smallerEast := func(w *world, replicas string) {
 		w.topology = deployment(w, "generic", "us: use1*"+replicas+"; west: usw1*3; eu: euw1*3")
@@ -48,7 +48,6 @@ func TestRefusedShrinking(t *testing.T) {
 	golden.Assert(t, said.String(), "refusals-shrinking.golden")
 }
 
-// TestLongerPoolName: volumes of pool big-bank say nothing about pool bank.
 func TestLongerPoolName(t *testing.T) {
 	w := installed(t, deployment(t, "generic", "us: use1=bank:1,big-bank:3; eu: euw1=bank:1,big-bank:3"))
 	if p := w.build(); !p.Empty() || len(p.Notes) > 0 {
@@ -62,7 +61,7 @@ func TestLongerPoolName(t *testing.T) {
 	golden.Assert(t, remarks(p), "notes-longer-pool-name.golden")
 }
 
-// wipe returns an edit after which a cluster has lost everything but is still the same cluster.
+// wipe returns an edit that deletes everything in a cluster but keeps its UID.
 func wipe(cluster string) func(*world) {
 	return func(w *world) {
 		k := w.clusters[cluster]
@@ -70,7 +69,7 @@ func wipe(cluster string) func(*world) {
 	}
 }
 
-// TestEmptiedRegion: what a region lost comes back before anything healthy moves, and counts as down until then.
+// The region's replicas count as down until they are recreated.
 func TestEmptiedRegion(t *testing.T) {
 	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(wipe("euw1")).change(to("B"))
 	p := w.build()
@@ -92,7 +91,6 @@ func TestEmptiedRegion(t *testing.T) {
 	w.run(p)
 }
 
-// TestEmptiedUnlikeNew: a region that was just added is in no record, so it does not count as emptied.
 func TestEmptiedUnlikeNew(t *testing.T) {
 	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(grown(t, three+"; asia: as1*3"))
 	if p := w.build(); len(p.Notes) > 0 {
@@ -100,7 +98,7 @@ func TestEmptiedUnlikeNew(t *testing.T) {
 	}
 }
 
-// begun returns an installation that died after it had recorded that it would initialise the database.
+// begun returns an installation that crashed after recording its intent to initialise the database.
 func begun(t *testing.T) *world {
 	return crashed(t, deployment(t, "cockroachdb", three, promised), "euw1/names").change(func(w *world) {
 		w.clusters["usw1"].state.Record.Database.IntentRun = "run-7"
@@ -108,7 +106,7 @@ func begun(t *testing.T) *world {
 	})
 }
 
-// TestUnfinishedInit: volumes that may contain a database do not count as empty, so their pods are not replaced together.
+// Volumes that may contain a database do not count as empty, so their pods are not recreated together.
 func TestUnfinishedInit(t *testing.T) {
 	p := begun(t).change(to("B")).build()
 	checkEncoding(t, p)
@@ -121,14 +119,13 @@ func TestUnfinishedInit(t *testing.T) {
 			t.Errorf("step %s replaces %v", s.ID, s.Disrupts)
 		}
 	}
-	w := begun(t) // with its own template it goes on
+	w := begun(t) // resumes with the original template
 	w.run(w.build())
 	if again := w.build(); !again.Empty() {
 		t.Errorf("steps remain:\n%s", text(again))
 	}
 }
 
-// TestVersionNotRead: a version that cannot be parsed proves nothing.
 func TestVersionNotRead(t *testing.T) {
 	var said strings.Builder
 	for _, version := range []string{"", "1.37.2", "v1.x", "v1.35.0-gke.100", "v1.37.2+k3s1"} {
@@ -139,7 +136,6 @@ func TestVersionNotRead(t *testing.T) {
 	golden.Assert(t, said.String(), "notes-version.golden")
 }
 
-// TestNotLooked: what could not be read is noted, and only keeps the first installation from running.
 func TestNotLooked(t *testing.T) {
 	blinkered := func(w *world) {
 		w.clusters["use1"].state.NotLooked = []string{"nodes", regions.NotLookedElsewhere}
@@ -162,7 +158,7 @@ func TestNotLooked(t *testing.T) {
 	}
 }
 
-// TestWrongClusters: this needs neither a profile nor objects, and the order of the states does not matter.
+// Detection needs neither a profile nor objects, and does not depend on the order of the states.
 func TestWrongClusters(t *testing.T) {
 	topology := deployment(t, "generic", three)
 	record := func(pins map[string]string) regions.Record { return regions.Record{Exists: true, Clusters: pins} }

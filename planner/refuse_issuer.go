@@ -6,9 +6,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseOtherIssuer refuses to change from certificates of others to quorate's own, or the other way round: replicas with the
-// one kind refuse those with the other, and nothing makes them trust both. Moving to a Secret that people fill is allowed: they
-// write into it which authorities to trust meanwhile, and that is checked.
+// refuseOtherIssuer refuses to switch between external and built-in certificates, because replicas would not trust both CAs during the
+// update. Switching to a user-provided Secret is allowed: the user puts both CAs into it, and that is validated.
 func refuseOtherIssuer(pic *picture, d *draft, s *site) {
 	wanted := pic.Topology.Spec.TLS.Mode
 	if !pic.initialised || !pic.Topology.IssuesCertificates() && !pic.Topology.AsksCertManager() {
@@ -27,7 +26,7 @@ func refuseOtherIssuer(pic *picture, d *draft, s *site) {
 	}
 }
 
-// issuerIn returns the TLS mode by which replicas with a template got their certificates. It is empty if they have none.
+// issuerIn returns "" for a template without certificates.
 func issuerIn(t *regions.Topology, s *site, template map[string]any) string {
 	alone, among := certificatesIn(t, template)
 	switch certs := s.state.Certificates; {

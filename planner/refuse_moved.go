@@ -31,8 +31,7 @@ func (pic *picture) colocatedClusters(s *site) []*site {
 	})
 }
 
-// refuseMovedZone refuses another DNS zone: every replica advertises its name in the zone, and its peers know it by that name.
-// So a zone cannot be changed one replica at a time.
+// refuseMovedZone refuses a different DNS zone. Peers know each replica by its name in the zone, so a rolling update cannot change it.
 func refuseMovedZone(pic *picture, d *draft, s *site) {
 	recorded, wanted := s.state.Record.Database.Zone, pic.Topology.Spec.DNS.Zone
 	if recorded == "" || recorded == wanted || regions.InZone(wanted, pic.answers) {
@@ -47,8 +46,8 @@ func refuseMovedZone(pic *picture, d *draft, s *site) {
 	})
 }
 
-// refuseMovedLocality refuses to change between one StatefulSet for all zones and one for each. Pods are named after their
-// StatefulSet, so there would be new pods with empty volumes beside the present ones.
+// refuseMovedLocality refuses to switch between one StatefulSet per cluster and one per availability zone. Pods are named after their
+// StatefulSet, so new pods with empty volumes would start beside the existing ones.
 func refuseMovedLocality(pic *picture, d *draft, s *site, sets []string) {
 	wanted, former := pic.Topology.Spec.Locality.Zone, "statefulSetPerZone"
 	if pic.Topology.SetPerZone() {
@@ -84,8 +83,8 @@ func (pic *picture) isPreviousLocalityStatefulSet(ref regions.ObjectRef) bool {
 	return ref.Is("StatefulSet") && pic.Topology.IsFormerPool(ref.Name)
 }
 
-// refuseNeighbours refuses to install a deployment into the namespace or the zone of another one. Most likely metadata.name was
-// changed, and this would be a second installation over the first one's database.
+// refuseNeighbours refuses to install into another deployment's namespace or DNS zone. Most likely metadata.name was changed, and this
+// would install a second database over the first.
 func refuseNeighbours(pic *picture, d *draft, s *site) {
 	state := s.state
 	if state.Record.Exists {

@@ -11,10 +11,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// codeSharedNames is the code of the refusal of replicas that the others of their database could not tell from another one.
 const codeSharedNames = "names-not-unique"
 
-// Namesakes are replicas that the others of their database look for under the same name, so that they may reach the wrong one.
+// Namesakes lists replicas that advertise the same hostname, so that peers may connect to the wrong one.
 type Namesakes struct {
 	Name     string              `json:"name"`
 	Replicas []regions.ReplicaID `json:"replicas"` // sorted
@@ -33,16 +32,16 @@ func (n Namesakes) String() string {
 	return fmt.Sprintf("%s advertise the same hostname %s", enumerate(names), regions.InLine(n.Name))
 }
 
-// advertised has the addresses at which the others look for a replica, if the user's own manifests say so.
+// advertised has the addresses that a replica from the user's own manifests advertises to its peers.
 type advertised struct {
 	id        regions.ReplicaID
 	addresses []startup.Address
-	// own is the name of the replica's pod in the DNS of its cluster. From there, no other replica can be reached under this name.
+	// own is the pod's name in its cluster's DNS. Within that cluster, it always resolves to this pod.
 	own string
 }
 
-// refuseSharedNames refuses new replicas that would advertise the same name as others. That happens with manifests that were
-// made for a single cluster, if each cluster has a pod of the same name. Replicas that already run like that are only noted.
+// refuseSharedNames refuses new replicas that would advertise another replica's hostname. That happens with single-cluster manifests if
+// several clusters have a pod of the same name. Existing collisions only get a note.
 func refuseSharedNames(pic *picture, d *draft) {
 	var all []advertised
 	added := map[regions.ReplicaID]bool{}
@@ -74,8 +73,7 @@ func refuseSharedNames(pic *picture, d *draft) {
 	}
 }
 
-// meetNamesakes reports whether new replicas of a pool, up to the n-th, would share a name with one that runs, going by what
-// the running ones advertise now.
+// meetNamesakes reports whether scaling a pool to n replicas would duplicate a hostname that a running replica advertises now.
 func (pic *picture) meetNamesakes(p *pool, n int) bool {
 	var all []advertised
 	for _, state := range pic.answers {
@@ -91,7 +89,7 @@ func (pic *picture) meetNamesakes(p *pool, n int) bool {
 	})
 }
 
-// SharedNamesWarning is the warning about running replicas whose names are not unique. It is empty if there are none.
+// SharedNamesWarning returns the warning about running replicas with duplicate hostnames, or "" if there are none.
 func SharedNamesWarning(all []Namesakes) string {
 	if len(all) == 0 {
 		return ""
@@ -107,7 +105,6 @@ func sharedText(all []Namesakes) string {
 	return text
 }
 
-// uniqueNames says what to write instead.
 func uniqueNames(t *regions.Topology, id regions.ReplicaID) string {
 	if t.Spec.Profile != "generic" {
 		return "use `quorate adopt --into` to generate a topology that first gives the running replicas unique names in the DNS zone"
@@ -122,7 +119,7 @@ func uniqueNames(t *regions.Topology, id regions.ReplicaID) string {
 	return hint
 }
 
-// SharedNames returns the names that several running replicas share.
+// SharedNames returns the hostnames that several running replicas advertise.
 func SharedNames(t *regions.Topology, states []regions.ClusterState) []Namesakes {
 	var all []advertised
 	for _, state := range states {
@@ -131,7 +128,7 @@ func SharedNames(t *regions.Topology, states []regions.ClusterState) []Namesakes
 	return namesakes(all)
 }
 
-// advertisedNow returns what each replica of a cluster advertises, according to the pod template that it runs.
+// advertisedNow uses the pod template that each replica of the cluster runs.
 func advertisedNow(t *regions.Topology, state regions.ClusterState) []advertised {
 	type template struct{ pool, revision string }
 	read := map[template]func(regions.ReplicaID) advertised{}
@@ -143,7 +140,7 @@ func advertisedNow(t *regions.Topology, state regions.ClusterState) []advertised
 			out = append(out, advertised{id: id})
 			continue
 		}
-		if pod == nil { // it comes back with this one
+		if pod == nil { // use the revision of its next pod
 			pod = &regions.PodState{ID: id, Revision: nextRevision(*set, id)}
 		}
 		of, known := read[template{id.Pool, pod.Revision}]
@@ -156,8 +153,8 @@ func advertisedNow(t *regions.Topology, state regions.ClusterState) []advertised
 	return out
 }
 
-// advertisedBy returns a function that says what each replica with a pod template advertises. With the manifests of a profile
-// every replica has a name of its own, so that there is nothing to compare.
+// advertisedBy returns a function that computes each replica's addresses from a pod template. A profile's own manifests always give
+// unique hostnames, so for them it returns no addresses.
 func advertisedBy(t *regions.Topology, c regions.Cluster, template map[string]any, service string) func(regions.ReplicaID) advertised {
 	if t.Spec.Base == "" || template == nil {
 		return func(id regions.ReplicaID) advertised { return advertised{id: id} }
@@ -180,7 +177,7 @@ func advertisedBy(t *regions.Topology, c regions.Cluster, template map[string]an
 	}
 }
 
-// namesakes returns the names that several replicas share, sorted by name.
+// namesakes returns the collisions sorted by hostname.
 func namesakes(all []advertised) []Namesakes {
 	sharing, own := map[startup.Address][]regions.ReplicaID{}, map[string][]regions.ReplicaID{}
 	for _, a := range all {
@@ -195,7 +192,7 @@ func namesakes(all []advertised) []Namesakes {
 	var out []Namesakes
 	for _, address := range slices.SortedFunc(maps.Keys(sharing), byName) {
 		ids := sharing[address]
-		if slices.Contains(own[address.Host], ids[0]) { // in another cluster this name may belong to a pod of its own
+		if slices.Contains(own[address.Host], ids[0]) { // another cluster may have a local pod with this name
 			ids = slices.Concat(ids, own[address.Host])
 		}
 		slices.SortFunc(ids, regions.ReplicaID.Compare)

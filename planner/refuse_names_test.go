@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// advertising starts the replicas of each cluster with the flag or script under the cluster's name, or else with the first one.
+// advertising sets each cluster's --advertise-host to hosts[cluster], falling back to hosts[""].
 func advertising(in planner.Input, how map[string]string) planner.Input {
 	for cluster, objects := range in.Desired {
 		name, own := how[cluster]
@@ -31,7 +31,7 @@ func advertising(in planner.Input, how map[string]string) planner.Input {
 	return in
 }
 
-// No replica joins a database under a name that leads to another replica.
+// No replica joins a database under a hostname that resolves to another replica.
 func TestSharedNames(t *testing.T) {
 	t.Parallel()
 	const one, grown = "us: use1*3", "us: use1*3; west: usw1*3; eu: euw1*3"
@@ -53,7 +53,7 @@ func TestSharedNames(t *testing.T) {
 		}
 	}
 	for name, test := range map[string]struct {
-		runs, wanted string // the layout now, empty for none, and by the topology
+		runs, wanted string // current (empty: none) and desired layout
 		names        map[string]string
 		edit         func(*regions.Topology)
 		refused      bool
@@ -97,8 +97,8 @@ func TestSharedNames(t *testing.T) {
 	}
 }
 
-// A run ended after it had created the StatefulSet of another cluster. As long as the running replicas have names that mean
-// other pods there, none starts in that cluster.
+// A run crashed after creating the StatefulSet in a new cluster. No replica starts there while the running replicas advertise hostnames
+// that would resolve to that cluster's pods.
 func TestOtherNamesBeforeMoreClusters(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "generic", "us: use1*3"))

@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// changeableSetFields returns the fields of a StatefulSet's spec that may change once it exists (kubernetes,
-// pkg/apis/apps/validation ValidateStatefulSetUpdate).
+// changeableSetFields returns the spec fields that may be updated (kubernetes, pkg/apis/apps/validation ValidateStatefulSetUpdate).
 func changeableSetFields() []string {
 	return []string{
 		"replicas", "ordinals", "template", "updateStrategy", "revisionHistoryLimit", "persistentVolumeClaimRetentionPolicy",
@@ -18,14 +17,14 @@ func changeableSetFields() []string {
 	}
 }
 
-// fixedSetFields is how API servers begin to say that another field has changed.
+// fixedSetFields starts the API server's error for a change of any other field.
 const fixedSetFields = "updates to statefulset spec for fields other than"
 
 // refuseRejected refuses a plan with an object that the API server rejects, and quotes the server's reason. If immutable fields are
 // the only reason, it lists their old and new values instead.
 func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 	if o.Rejected == "" && !pic.initialised && o.Ref.Is("StatefulSet") && s.makesOtherVolumes(o.Ref.Name) {
-		o.Rejected = "spec: Forbidden: " + fixedSetFields // its claims may have no volumes that could grow
+		o.Rejected = "spec: Forbidden: " + fixedSetFields // its PVCs may have no PVs to expand yet
 	}
 	if o.Rejected == "" {
 		return
@@ -77,8 +76,8 @@ func (pic *picture) recreateStatefulSetHint(s *site, ref regions.ObjectRef) stri
 		strings.Join(commands, "; ")
 }
 
-// refusedHint says what to do about an object that the API server rejects. For the fixed address of a Service it says where
-// free ones are: Kubernetes does not give out the low end of the range by itself (KEP-3070).
+// refusedHint returns the next step for a rejected object. For a static Service IP it suggests the low end of the range, which Kubernetes
+// does not allocate automatically (KEP-3070).
 func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 	if !o.Ref.Is("Service") || !strings.Contains(o.Rejected, "failed to allocate IP") {
 		return regions.OneLine(RejectionHint(o.Rejected))
@@ -88,7 +87,6 @@ func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 		"kubectl --context %s get services --all-namespaces", o.Ref, ShellWord(c.Context))
 }
 
-// jobHint says what to do about the changed pod template of a Job that exists.
 const jobHint = "restore the previous pod template, because a Job's pod template is immutable. Alternatively, rename the Job; the new " +
 	"Job then runs and the old Job is deleted"
 
@@ -99,8 +97,7 @@ func fieldsText(fields []FieldChange) string {
 	return "these fields are"
 }
 
-// immutableFields returns the changed fields that can never change, going by the API server's answer. It returns none if the
-// answer is about something else, or does not say which fields.
+// immutableFields returns the changed fields that the API server's error names as immutable, if any.
 func immutableFields(o regions.ObjectState) []FieldChange {
 	if o.Live == nil {
 		return nil
@@ -111,7 +108,6 @@ func immutableFields(o regions.ObjectState) []FieldChange {
 	})
 }
 
-// covers reports whether an error about an immutable field is about the changed field at this path.
 func (e fieldError) covers(path string) bool {
 	if strings.Contains(e.detail, fixedSetFields) {
 		top, _, _ := strings.Cut(strings.TrimPrefix(path, "spec."), ".")
@@ -125,7 +121,6 @@ func (e fieldError) covers(path string) bool {
 	return sameOutline(field, path) || sameOutline(path, field) || field == "spec.clusterIPs" && path == "spec.clusterIP"
 }
 
-// immutableHint says what to do about a field that cannot change.
 func immutableHint(c regions.Cluster, ref regions.ObjectRef) string {
 	switch {
 	case ref.Is("StatefulSet"):

@@ -7,9 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseChangedSecurity refuses to switch certificates on or off directly: replicas that require certificates and replicas
-// without any cannot talk to each other, so they cannot be changed one at a time. If the database allows it, the way leads
-// through replicas that have certificates but do not require them.
+// refuseChangedSecurity refuses to enable or disable TLS in one run: replicas that require certificates cannot communicate with replicas
+// that have none. If the database supports it, the migration goes through optional certificates.
 func refuseChangedSecurity(pic *picture, d *draft, s *site) {
 	if !pic.initialised {
 		return
@@ -48,7 +47,6 @@ func (pic *picture) tlsToggleRefusal(deployment, cluster string) Refusal {
 	}
 }
 
-// anyRuns reports whether a pod of the pool runs a template that meets the condition.
 func (p *pool) anyRuns(such func(template map[string]any) bool) bool {
 	return slices.ContainsFunc(p.live.Revisions, func(r regions.Revision) bool {
 		return such(r.Template) && slices.ContainsFunc(p.site.state.Pods, func(pod regions.PodState) bool {

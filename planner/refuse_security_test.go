@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestRefuseChangedSecurity: only how the pods run now counts, so that going back to that is not refused.
+// Only the TLS level of the running pods counts, so reverting to it is not refused.
 func TestRefuseChangedSecurity(t *testing.T) {
 	t.Parallel()
 	template := func(how security) map[string]any {
@@ -56,8 +56,7 @@ func TestRefuseChangedSecurity(t *testing.T) {
 	}
 }
 
-// TestRefuseOtherIssuer: the issuer of the certificates may change only while no replica has any, unless the new ones are in a
-// Secret that people fill.
+// tls.mode may change only while no replica has certificates, or to a user-provided Secret.
 func TestRefuseOtherIssuer(t *testing.T) {
 	t.Parallel()
 	const none = "disabled"

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseHalfRenamed refuses a way on which some replica would keep its former name, since its update is put off: those that join could
-// not reach it.
+// refuseHalfRenamed refuses an expansion in which a deferred update leaves a replica with its previous hostname, which new replicas could
+// not reach.
 func refuseHalfRenamed(pic *picture, d *draft) {
 	left := slices.DeleteFunc(pic.replicasWithLocalHostnames(), func(id regions.ReplicaID) bool {
 		return slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return slices.Contains(s.Disrupts, id) })
@@ -28,8 +28,8 @@ func refuseHalfRenamed(pic *picture, d *draft) {
 	}
 }
 
-// refuseFormerNames refuses to take the names in the zone away from replicas that have others in another cluster, where the names that
-// they would get mean other pods.
+// refuseFormerNames refuses to replace the names in the DNS zone with cluster-local ones while another cluster has replicas, because the
+// same names resolve to different pods there.
 func refuseFormerNames(pic *picture, d *draft) {
 	t := pic.Topology
 	if t.Spec.Base == "" || regions.Spreads(t) || len(SharedNames(t, pic.answers)) > 0 {
@@ -43,7 +43,7 @@ func refuseFormerNames(pic *picture, d *draft) {
 		if name == "" || !slices.ContainsFunc(advertisedNow(t, p.site.state), func(a advertised) bool {
 			return a.id == p.id(0) && len(a.addresses) == 1 && a.addresses[0].Host != name
 		}) {
-			continue // it is not known to run under another name
+			continue // its hostname is not known to change
 		}
 		shares := func(s *site) bool { return s != p.site && len(s.state.Pods) > 0 && p.nameIn(pic, s) == name }
 		if at := slices.IndexFunc(pic.sites, shares); at >= 0 {
@@ -59,8 +59,8 @@ func refuseFormerNames(pic *picture, d *draft) {
 	}
 }
 
-// nameIn returns the name that the first replica of such a pool would advertise in a site; empty: that is not known. A site that leaves
-// has no template of its own.
+// nameIn returns the hostname that the pool's first replica would advertise in a cluster, or "" if it is unknown. A removed cluster has
+// no template of its own.
 func (p *pool) nameIn(pic *picture, s *site) string {
 	set := s.desiredSet(p.name)
 	if s.leaves {
@@ -73,7 +73,8 @@ func (p *pool) nameIn(pic *picture, s *site) string {
 	return ""
 }
 
-// predatesSpread reports whether the topology is refused as the one from before the database spread, which says all there is to say.
+// predatesSpread reports whether the topology was already refused as predating a multi-region expansion, which makes other refusals
+// redundant.
 func predatesSpread(pic *picture, d *draft) bool {
 	return len(pic.leavers) > 0 && slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Code == codeSharedNames })
 }

@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refused returns the codes of a plan's refusals, each once.
 func refused(p *planner.Plan) []string {
 	var out []string
 	for _, r := range p.Refusals {
@@ -22,13 +21,11 @@ func refused(p *planner.Plan) []string {
 	return slices.Compact(out)
 }
 
-// refusal is an edit that makes a plan one that may not run.
 type refusal struct {
 	name, code, cluster string
 	edit                func(w *world)
 }
 
-// TestRefusedTopology: the topology contradicts the clusters' records.
 func TestRefusedTopology(t *testing.T) {
 	checkRefusals(t, "refusals-topology.golden", []refusal{
 		{
@@ -79,7 +76,7 @@ func TestRefusedTopology(t *testing.T) {
 			"zone changed", "zone-changed", "use1",
 			func(w *world) {
 				for _, c := range w.clusters {
-					c.state.Record.Database.Zone = "" // otherwise they would outvote it
+					c.state.Record.Database.Zone = "" // otherwise the majority would override it
 				}
 				w.clusters["use1"].state.Record.Database.Zone = "old.example.com"
 			},
@@ -109,7 +106,6 @@ func TestRefusedTopology(t *testing.T) {
 	})
 }
 
-// TestRefusedState: the state of the clusters cannot be changed to what the topology says.
 func TestRefusedState(t *testing.T) {
 	checkRefusals(t, "refusals-state.golden", []refusal{
 		{
@@ -162,7 +158,7 @@ func TestRefusedState(t *testing.T) {
 	})
 }
 
-// checkRefusals expects one code from each plan. The messages are compared with a golden file.
+// checkRefusals expects exactly one refusal code from each case, and compares the messages with a golden file.
 func checkRefusals(t *testing.T, file string, tests []refusal) {
 	t.Helper()
 	var said strings.Builder
@@ -196,7 +192,6 @@ func edited(cluster string, edit func(*regions.ObjectState)) func(*world) {
 	return func(w *world) { w.clusters[cluster].edit = edit }
 }
 
-// TestNotRefused has cases that are close to refusals but fine.
 func TestNotRefused(t *testing.T) {
 	tests := map[string]func(w *world){
 		"provider's version": func(w *world) { w.clusters["use1"].state.ServerVersion = "v1.35.0-gke.100" },
@@ -224,7 +219,6 @@ func TestNotRefused(t *testing.T) {
 	}
 }
 
-// reversion makes the record contain an object with a former API version.
 func reversion(w *world) {
 	for i, ref := range w.clusters["use1"].state.Record.Inventory {
 		if ref.Kind == "PodDisruptionBudget" {
@@ -233,7 +227,7 @@ func reversion(w *world) {
 	}
 }
 
-// TestTwoNamespacesOfOneCluster: clusters of a topology may share a Kubernetes cluster, and then each sees the other's record.
+// Each of them then sees the other's state ConfigMap in another namespace.
 func TestTwoNamespacesOfOneCluster(t *testing.T) {
 	topology := deployment(t, "generic", "us: use1*1; eu: euw1*1")
 	for i := range topology.Spec.Regions {
@@ -249,7 +243,7 @@ func TestTwoNamespacesOfOneCluster(t *testing.T) {
 	w.run(p)
 }
 
-// TestDesiredShapes: these are refused without a look at any cluster.
+// These refusals need no cluster access.
 func TestDesiredShapes(t *testing.T) {
 	for _, offline := range []bool{true, false} {
 		w := newWorld(t, deployment(t, "generic", "us: use1*1"), "A")

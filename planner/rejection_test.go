@@ -20,7 +20,7 @@ const (
 	otherOrdering = `spec.podManagementPolicy: Invalid value: "Parallel": field is immutable`
 )
 
-// rejectionOf returns the refusal for an object of a kind that the API server rejects after a change of the fields at these paths.
+// rejectionOf returns the refusal for an object that the API server rejects after a change to the given field paths.
 func rejectionOf(t *testing.T, kind, reason string, changed ...string) (message, hint string) {
 	t.Helper()
 	observed := "Service"

@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// BuildRelease makes the plan that releases the partitions of the given clusters, so that their controllers roll out changes by
-// themselves, or that holds them again. The clusters must be in the topology. No pod moves: if a release would let a controller
-// restart one at once, it is refused.
+// BuildRelease builds the plan that releases the partitions in the given clusters, so that their controllers roll out changes by
+// themselves. With undo, it pins them again. The clusters must be in the topology. A release that would restart a pod immediately is
+// refused.
 func BuildRelease(in Input, clusters []string, takeBack bool) *Plan {
 	change := handBack
 	if takeBack {
@@ -24,8 +24,8 @@ func BuildRelease(in Input, clusters []string, takeBack bool) *Plan {
 	}})
 }
 
-// handBack lowers a partition for good. The replica count stays with the manager that owns it: a field without an owner falls
-// back to its default, which is one replica.
+// handBack sets a partition to 0. The replica count keeps its field manager, because an unowned field reverts to its default of one
+// replica.
 func handBack(pic *picture, d *draft, p *pool) {
 	s := p.site
 	name := s.name
@@ -75,7 +75,7 @@ func (p *pool) poolPendingUpdateReason() string {
 	return Pending(s.state, *p.live)
 }
 
-// Pending says which replica of a StatefulSet does not run its newest template. It is empty if all do.
+// Pending explains which replica of a StatefulSet does not run its latest template, or returns "" if all do.
 func Pending(state regions.ClusterState, set regions.StatefulSetState) string {
 	if set.CurrentRevision != set.UpdateRevision {
 		return fmt.Sprintf("an update of StatefulSet %s is in progress", set.Name)
@@ -89,7 +89,6 @@ func Pending(state regions.ClusterState, set regions.StatefulSetState) string {
 	return ""
 }
 
-// holdAgain raises a partition to the replica count, so that it holds every pod.
 func holdAgain(_ *picture, d *draft, p *pool) {
 	if p.live == nil {
 		return
@@ -107,12 +106,12 @@ func holdAgain(_ *picture, d *draft, p *pool) {
 	})
 }
 
-// Released reports whether a pool's partition was released: the record says so, and nobody has held it again since.
+// Released reports whether the state ConfigMap lists the partition as released, and it has not been pinned since.
 func Released(state regions.ClusterState, set regions.StatefulSetState) bool {
 	return slices.Contains(state.Record.Database.Released, set.Name) && !slices.Contains(set.PartitionManagers, RolloutManager)
 }
 
-// staleReleases reports whether the record lists a pool as released that is held again.
+// staleReleases reports whether the state ConfigMap lists a partition as released that is pinned again.
 func staleReleases(state regions.ClusterState) bool {
 	return slices.ContainsFunc(state.Record.Database.Released, func(pool string) bool {
 		set := FindSet(state, pool)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// releasedWorld is at rest, with the partition of use1 released.
+// releasedWorld returns an installed deployment in which the partition of use1 is released.
 func releasedWorld(f fataler) *world {
 	f.Helper()
 	w := installed(f, deployment(f, "cockroachdb", three, promised))
@@ -53,7 +53,7 @@ func TestBuildRelease(t *testing.T) {
 	golden.Assert(t, said.String(), "release.golden")
 }
 
-// A plan leaves a released pool to its controller, even in the middle of an update that somebody else began with the wanted template.
+// This holds even while the StatefulSet controller is rolling out the desired template.
 func TestReleasedIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	w := releasedWorld(t)
@@ -72,7 +72,7 @@ func TestReleasedIsLeftAlone(t *testing.T) {
 	}
 }
 
-// A plan that changes a released pool holds it first, and keeps it held.
+// The partition is pinned before the change, and stays pinned.
 func TestReleasedIsTakenBack(t *testing.T) {
 	t.Parallel()
 	for name, edit := range map[string]func(*world){

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// remake makes the StatefulSets anew whose volume templates differ from the topology. It comes after their updates, since the new one
-// knows of a single pod template, and before replicas are added, which get their volumes from it.
+// remake recreates, without deleting their pods, the StatefulSets whose volumeClaimTemplates differ from the topology. It runs after the
+// update, because a new StatefulSet has only one pod template, and before the scale-up, which uses the new volumeClaimTemplates.
 func remake(pic *picture, d *draft) {
 	for _, p := range pic.pools() {
 		if !p.otherVolumes() {
@@ -48,7 +48,7 @@ func stuckTerminating(d *draft, p *pool) (regions.ReplicaID, bool) {
 	return regions.ReplicaID{}, false
 }
 
-// refuseRemake refuses to delete a StatefulSet with which more would go than its volume templates.
+// refuseRemake refuses to recreate a StatefulSet if that would delete its PVCs, or drop fields that other managers set.
 func refuseRemake(pic *picture, d *draft, p *pool) {
 	s := p.site
 	set := FindSet(s.state, p.name)
@@ -71,7 +71,7 @@ func refuseRemake(pic *picture, d *draft, p *pool) {
 	}
 }
 
-// foreignFields returns the fields of the pod template that others have set and that the overlay lacks, each with its manager.
+// foreignFields returns the pod template fields that other managers set and the overlay lacks, each with its manager.
 func (p *pool) foreignFields(set regions.StatefulSetState) []string {
 	object := findSetObject(p.site.objects, p.name)
 	if object == nil {
@@ -89,8 +89,8 @@ func (p *pool) foreignFields(set regions.StatefulSetState) []string {
 	return out
 }
 
-// annotationsPatch returns the end of a hint, with the line that keeps the annotations which others gave the pod template, as `kubectl
-// rollout restart` does. It is empty if there are none.
+// annotationsPatch returns the end of a hint: a patch that keeps the pod template annotations from other managers, such as `kubectl
+// rollout restart`. It is empty if there are none.
 func (p *pool) annotationsPatch() string {
 	of := func(set map[string]any) map[string]any {
 		metadata, _ := podTemplate(set)["metadata"].(map[string]any)
@@ -108,8 +108,8 @@ func (p *pool) annotationsPatch() string {
 		regions.OneLine(strings.ReplaceAll(compactJSON(patch), "'", "''")))
 }
 
-// hasDefault reports whether an API server fills in this field of a pod template (kubernetes, pkg/apis/core/v1/defaults.go). Whoever made
-// an object without server-side apply owns these too.
+// hasDefault reports whether the API server defaults this pod template field (kubernetes, pkg/apis/core/v1/defaults.go). A manager that
+// created the object without server-side apply owns these fields too.
 func hasDefault(field string) bool {
 	return slices.Contains([]string{
 		"dnsPolicy", "restartPolicy", "schedulerName", "securityContext", "terminationGracePeriodSeconds", "serviceAccount",
@@ -118,8 +118,8 @@ func hasDefault(field string) bool {
 	}, field[strings.LastIndexByte(field, '.')+1:])
 }
 
-// RunningTemplate returns the pod template that all pods of a StatefulSet run. If there is none, or if pods are missing or leaving, it
-// says instead what a StatefulSet has to wait for before it is made anew.
+// RunningTemplate returns the pod template that all pods of a StatefulSet run. If they differ, or are missing or terminating, it instead
+// returns the condition to wait for before recreating the StatefulSet.
 func RunningTemplate(state regions.ClusterState, set regions.StatefulSetState) (template map[string]any, waitsFor string) {
 	if set.ObservedGeneration < set.Generation {
 		return nil, fmt.Sprintf("the controller in %s to process the latest change to StatefulSet %s", state.Cluster, set.Name)
@@ -147,14 +147,13 @@ func RunningTemplate(state regions.ClusterState, set regions.StatefulSetState) (
 	return plainTemplate(set.Revisions[at].Template), ""
 }
 
-// onlyVolumes reports whether nothing of a StatefulSet changes but its volume templates, which no apply does.
+// onlyVolumes reports whether only the volumeClaimTemplates change, which an apply cannot do.
 func (c ObjectChange) onlyVolumes() bool {
 	return len(c.Fields) > 0 && !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
 		return !strings.HasPrefix(f.Path, "spec.volumeClaimTemplates")
 	})
 }
 
-// remakes reports whether the plan deletes a StatefulSet around its pods.
 func (p *Plan) remakes(cluster, pool string) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Traits().Orphans && s.Cluster == cluster && s.Payload.Pool == pool })
 }

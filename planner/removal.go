@@ -92,7 +92,7 @@ func toleranceAfterwards(pic *picture, d *draft) regions.Exposure {
 
 // findScaleUpRuns finds, for each cluster, the latest run that raised its replica count above what the topology declares.
 func (pic *picture) findScaleUpRuns(removal *Removal) []AddingRun {
-	runs, _ := regions.VotesOf(pic.Topology, pic.away()).Runs(pic.answers, pic.Now) // damaged records are left out
+	runs, _ := regions.VotesOf(pic.Topology, pic.away()).Runs(pic.answers, pic.Now) // corrupt entries are skipped
 	var out []AddingRun
 	for _, cluster := range removal.AffectedClusters() {
 		declared := len(slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool { return id.Cluster != cluster }))

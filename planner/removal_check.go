@@ -14,8 +14,8 @@ import (
 
 // RemovalCheck is the result of the database's own dry run of a removal. It is zero if the dry run passed or was not needed.
 type RemovalCheck struct {
-	// Blocked: some data of the members has no other place. Failed: the command failed for another reason, and will do so in a run.
-	// Neither is set if the result is inconclusive.
+	// Blocked is set if some data cannot be moved off the members. Failed is set if the command failed for another reason, as it would in
+	// a run. Neither is set if the result is inconclusive.
 	Blocked, Failed bool
 	// Message is the database's error, or the reason why the dry run could not be run.
 	Message string

@@ -6,9 +6,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// repair brings back every replica that is down before a healthy one is touched: it replaces stuck pods, starts missing
-// replicas, and waits for those that come back by themselves, which may need the others. Then it checks the database's health,
-// which cannot be good before that. If the plan changes no replica, nothing has to wait for one that is down.
+// repair recovers every replica that is down before any healthy replica is restarted. It recreates stuck pods, starts missing replicas,
+// and waits for those that recover by themselves, which may depend on the others. Only then can the health check pass. If the plan
+// changes no replica, it does not wait.
 func repair(pic *picture, d *draft) {
 	unverified := pic.unverifiedRun()
 	if stayOut(pic, d); unverified == "" && !pic.planChangesReplicas() && len(d.waits) == 0 {
@@ -24,7 +24,7 @@ func repair(pic *picture, d *draft) {
 	}
 	repaired := len(due.stuck) + restarted + bringBack(pic, d)
 	recall(pic, d)
-	repaired += finishJoins(pic, d) // first: one of the others may need `quorate replace`, which waits for them
+	repaired += finishJoins(pic, d) // first, because `quorate replace` for another replica waits for these
 	repaired += waitForOthers(pic, d)
 	if len(d.waits) > 0 || pic.turnToLeave() == leaveRepaired && pic.halfOut() {
 		return
@@ -55,8 +55,7 @@ func (pic *picture) countUnverifiedUpdates(unverified string) int {
 	return n
 }
 
-// unverifiedRun returns the run that changed replicas but ended before it had checked the database afterwards. It is empty if
-// there is none.
+// unverifiedRun returns the run that changed replicas but stopped before its final health check, or "".
 func (pic *picture) unverifiedRun() string {
 	for _, s := range pic.answers {
 		if run := s.Record.Database.Unverified; run != "" {
@@ -69,16 +68,15 @@ func (pic *picture) unverifiedRun() string {
 // planChangesReplicas reports whether this plan takes a replica down, starts one, or completes an update.
 func (pic *picture) planChangesReplicas() bool {
 	return len(pic.replicasToRemount()) > 0 || slices.ContainsFunc(pic.pools(), func(p *pool) bool {
-		// An earlier update may have reached every replica, but ended before that was seen.
+		// An earlier update may have reached every replica, but stopped before verifying that.
 		unsettled := p.live != nil && !p.leftAlone && p.live.Replicas > 0 && p.live.CurrentRevision != p.target
-		// A StatefulSet that is created again around its pods also starts the missing ones between them.
+		// A StatefulSet that adopts orphaned pods also starts the missing ordinals between them.
 		unsettled = unsettled || FindSet(p.site.state, p.name) == nil && len(p.site.state.Adrift(p.name)) < p.replicas()
 		return unsettled || len(p.joins)+len(p.recalls) > 0 || !p.site.away() && (len(p.outdated()) > 0 || p.want > p.replicas())
 	})
 }
 
-// repairReplica repairs one replica that is down. It touches no healthy one, so it does not wait for the database's health,
-// which could not be good anyway while another replica is down.
+// repairReplica does not wait for a health check, which cannot pass while a replica is down.
 func repairReplica(d *draft, r stuckReplica) {
 	const free = "the replica is already down, so a restart does not reduce availability"
 	p, id := r.pool, r.id()
@@ -89,8 +87,8 @@ func repairReplica(d *draft, r stuckReplica) {
 		d.lowered[p] = true
 		d.disrupt(updateStep(r.replica, free))
 	default:
-		// With OrderedReady the controller never replaces a pod that is not ready. So the partition lets it use the new
-		// template for this ordinal, and the pod is deleted here (kubernetes/kubernetes#67250).
+		// With OrderedReady the controller never replaces an unready pod, so the plan lowers the partition to this ordinal and deletes
+		// the pod (kubernetes/kubernetes#67250).
 		partition := r.ordinal
 		d.lowered[p] = true
 		d.link(Step{
@@ -103,7 +101,7 @@ func repairReplica(d *draft, r stuckReplica) {
 	}
 }
 
-// replace deletes the replica's pod, so that its controller creates it again.
+// replace deletes the replica's pod, so that its controller recreates it.
 func replace(d *draft, r replica, why string) {
 	id := r.id()
 	targets := []regions.ReplicaID{id}
@@ -114,8 +112,8 @@ func replace(d *draft, r replica, why string) {
 	})
 }
 
-// waitForOthers waits for replicas that are down and that no step repairs, since nothing else may be taken down before they are
-// back. It returns their number.
+// waitForOthers waits for replicas that are down and that no step repairs, because no other replica may go down until they recover. It
+// returns their number.
 func waitForOthers(pic *picture, d *draft) int {
 	var others []regions.ReplicaID
 	for _, p := range pic.pools() {
@@ -137,15 +135,14 @@ func waitForOthers(pic *picture, d *draft) int {
 	return len(others)
 }
 
-// bringBack starts the replicas that are missing because their StatefulSet was deleted or scaled down by hand, or because their
-// cluster was emptied: the database counts on them, and nothing else may be taken down while one is missing. It returns their
-// number.
+// bringBack starts the members that are missing because their StatefulSet was deleted or scaled down manually, or because their cluster
+// was emptied. It returns their number.
 func bringBack(pic *picture, d *draft) int {
 	n := 0
 	for _, s := range pic.sites {
 		for _, r := range pic.replicasBetween(s, (*pool).replicas, pic.begun) {
 			if r.ordinal < r.pool.members && !d.members.Down[r.id()] {
-				continue // it was started together with the others
+				continue // already started by startMissingWithoutQuorum
 			}
 			what, why := pic.missingReplicaReason(r)
 			start(d, r, what, why, true)
@@ -156,9 +153,8 @@ func bringBack(pic *picture, d *draft) int {
 	return n
 }
 
-// begun returns how many replicas a pool must have before anything else changes: those that the database counts on, and those
-// for which a run created the StatefulSet but did not get to start them. The database may need the latter too, for example when
-// an emptied cluster is filled again.
+// begun returns how many replicas a pool needs before any other change: its members, plus those that an interrupted run created the
+// StatefulSet for but did not start. The database may need those too, for example in an emptied cluster.
 func (p *pool) begun() int {
 	if p.live == nil {
 		return p.members
@@ -166,11 +162,10 @@ func (p *pool) begun() int {
 	return max(p.members, min(p.live.Partition, p.want))
 }
 
-// begun returns the same for a pool, but leaves out new replicas that would share a name with running ones: an update has to
-// rename these first.
+// begun is like committedReplicas, but excludes new replicas whose hostnames would collide until an update renames the running ones.
 func (pic *picture) begun(p *pool) int {
 	if pic.Topology.RunsListMembers() || pic.spreading {
-		return p.members // the others have to be let in first, or to wait for the new names
+		return p.members // the others must first join, or wait for the new hostnames
 	}
 	if n := p.begun(); n == p.members || !pic.meetNamesakes(p, n) {
 		return n

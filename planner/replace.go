@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// BuildReplace makes the plan that gives one replica an empty disk, and makes it a member again. It does nothing else. Which member
-// and which disk have to go is on record, so that the same command goes on where an earlier one ended.
+// BuildReplace builds the plan that gives one replica an empty volume and adds it as a new member, and does nothing else. The old member
+// and volume are recorded, so that re-running the command resumes an interrupted replacement.
 func BuildReplace(in Input, id regions.ReplicaID) *Plan {
 	p := write(newPicture(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, func(pic *picture, d *draft) {
 		if refuseDuringCorruption(pic, d, id) { // first, since the advice of other refusals does not work during the alarm
@@ -19,21 +19,20 @@ func BuildReplace(in Input, id regions.ReplicaID) *Plan {
 			r.plan(d)
 		}
 	}})
-	p.Summary.Added = 0 // what the topology adds is for an apply
+	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }
 
-// replacement is one replica that gets an empty disk.
+// replacement plans the replacement of one replica's volume and member.
 type replacement struct {
 	*picture
 	replica
-	// earlier is what an earlier run set out to do; nil: none did.
+	// earlier is the replacement that an earlier run recorded, or nil.
 	earlier *regions.Move
-	// among: the plan is for all replicas whose volumes differ. follows: it has just seen the database whole after another one.
+	// among is set for `replace --all`. afterAnother is set if the previous replacement has just passed its health check.
 	among, follows bool
 }
 
-// stepID names a check of the database.
 func (r replacement) stepID(name string) string {
 	if r.among {
 		return r.id().Cluster + "/" + name + "/" + r.id().Pod()
@@ -72,7 +71,8 @@ func (r replacement) plan(d *draft) {
 	r.check(d)
 }
 
-// startsOver reports whether an earlier run has to be begun again: it has not touched the replica yet, or the new disk is lost as well.
+// startsOver reports whether a recorded replacement must start again: it has not affected the replica yet, or the new volume is lost or
+// corrupt too.
 func (r replacement) startsOver() bool {
 	newDisk := slices.ContainsFunc(regions.DisksOf(r.state(), r.id(), r.Now), func(now regions.GivenUp) bool {
 		return !slices.ContainsFunc(r.earlier.Disks, func(was regions.GivenUp) bool { return was.UID == now.UID })
@@ -86,21 +86,20 @@ func (r replacement) startsOver() bool {
 		newDisk && (regions.LostDisk(r.state(), r.id()) != "" || joined && pod != nil && pod.Waiting == "CrashLoopBackOff")
 }
 
-// hasNewDisk reports whether the replica serves as a new member already, and only its former one is left to take out.
+// hasNewDisk reports whether the replica is already ready as a new member, and only the old member remains to be removed.
 func (r replacement) hasNewDisk() bool {
 	return r.pool.serves(r.ordinal) && len(r.members().Of(r.id())) > 1
 }
 
-// keepsDisk reports whether the replica goes on with the disk that it has now.
 func (r replacement) keepsDisk() bool { return r.hasNewDisk() || r.leavesClaims(r.id().Cluster) }
 
-// takesDown reports whether the replica serves with the disk that has to go.
+// takesDown reports whether the replica is still ready with the volume that is replaced.
 func (r replacement) takesDown() bool {
 	return r.pool.serves(r.ordinal) && !r.keepsDisk() && !r.picture.hasCorruptionAlarm() &&
 		(r.earlier == nil || r.startsOver() || r.oldDiskInUse())
 }
 
-// oldDiskInUse reports whether the member that an earlier run gave up still has its disk and its vote.
+// oldDiskInUse reports whether the member that an earlier run marked for replacement still has its volume and its vote.
 func (r replacement) oldDiskInUse() bool {
 	return slices.ContainsFunc(r.earlier.Disks, func(disk regions.GivenUp) bool { return disk.In(r.state()) != nil }) &&
 		(r.members() == nil || !r.isGone(*r.earlier))
@@ -114,7 +113,6 @@ func (r replacement) step(kind Kind, name, summary string, until Condition) Step
 	}
 }
 
-// giveUp puts on record what has to go.
 func (r replacement) giveUp(d *draft) {
 	step := r.step(KindGiveUp, "give-up", "Mark the member and volume of "+r.id().String()+" for replacement", "")
 	step.Why, step.Payload.KeepsDisk = regions.LostDisk(r.state(), r.id()), r.keepsDisk()
@@ -129,7 +127,7 @@ func (r replacement) giveUp(d *draft) {
 			"its PVC is reused and must be empty (--keep-pvc-names)"
 	case r.takesDown() && r.among:
 		if step.Why = "its volume size or StorageClass differs from the topology"; !r.follows {
-			r.awaitWhole(d, "before") // an earlier run may have died while the data of another replica was on its way
+			r.awaitWhole(d, "before") // an earlier run may have crashed while another replica was re-replicating
 			if done := r.picture.countAlreadyReplaced(); done > 0 && r.earlier == nil {
 				soak(d, r.stepID("before"), r.picture.soakDuration(done-1))
 			}
@@ -141,7 +139,7 @@ func (r replacement) giveUp(d *draft) {
 	d.link(step)
 }
 
-// first adds the step after which the replica no longer serves.
+// first adds the step that takes the replica down, unless it is down already.
 func (r replacement) first(d *draft, step Step) {
 	if !r.takesDown() {
 		d.link(step)
@@ -161,8 +159,8 @@ func (r replacement) removeStep() Step {
 	return r.step(KindRemove, "remove", "Decommission the old member of "+r.id().String(), "")
 }
 
-// rejoin replaces the member of a database with a list: the former one goes first, since both have the same address. No pod may start
-// with an empty disk while the founding list names it.
+// rejoin replaces a member of a database with dynamic membership. The old member is removed first, because both have the same address. No
+// pod may start with an empty volume while the bootstrap member list names it.
 func (r replacement) rejoin(d *draft) {
 	if s := r.pool.site; s.state.MemberList.Founds() && d.listed[s] == "" {
 		step := closeStep(s, "list")
@@ -186,8 +184,8 @@ func (r replacement) rejoin(d *draft) {
 	join(r.picture, d, step)
 }
 
-// renew replaces the member of a database that takes in an empty disk by itself. The former member goes afterwards, so that its copies
-// have a place.
+// renew replaces a member of a database that admits empty replicas by itself. The old member is removed afterwards, so that its data can
+// move to the new one.
 func (r replacement) renew(d *draft) {
 	if !r.keepsDisk() || r.earlier != nil && len(r.earlier.Disks) > 0 {
 		r.first(d, r.diskStep(ConditionReady))
@@ -204,7 +202,7 @@ func (r replacement) renew(d *draft) {
 	d.link(step)
 }
 
-// check waits until the database is whole again, unless other replicas keep it from that.
+// check waits until the database is fully replicated, unless other replicas are down.
 func (r replacement) check(d *draft) {
 	d.recovered(r.id())
 	if down := (calm{}).down(r.picture, d); len(down) > 0 {
@@ -219,7 +217,7 @@ func (r replacement) check(d *draft) {
 		"replica", r.id()))
 }
 
-// awaitWhole checks the database's health with the patience that copying a disk takes. It returns false if the profile cannot.
+// awaitWhole adds a health check with reReplicationTimeout. It returns false if the profile has no health check.
 func (r replacement) awaitWhole(d *draft, name string) bool {
 	if r.Profile.Hooks.Gate == nil {
 		return false

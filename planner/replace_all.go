@@ -7,11 +7,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// BuildReplaceAll makes the plan that gives a new disk to every replica whose volumes differ from the topology in size or class: one
-// after the other, each until the database is whole again. The volumes show who is left, so the same command goes on after a crash.
+// BuildReplaceAll builds the plan that replaces every replica whose volumes differ from the topology in size or StorageClass. It replaces
+// one at a time, and waits for full replication after each. Progress is derived from the volumes, so the command can be re-run after a
+// crash.
 func BuildReplaceAll(in Input) *Plan {
 	p := write(newPicture(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, replaceAll})
-	p.Summary.Added = 0 // what the topology adds is for an apply
+	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }
 
@@ -76,12 +77,12 @@ func (pic *picture) countAlreadyReplaced() int {
 	}))
 }
 
-// refuseFormerTemplates refuses while a new disk would be like the old one.
+// refuseFormerTemplates refuses while a new PVC would be the same as the old one.
 func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
 	for _, p := range pic.pools() {
 		if p.want > 0 && (p.otherVolumes() || FindSet(p.site.state, p.name) == nil) {
 			hint := "recreate the StatefulSet first: quorate apply"
-			if p.otherVolumes() { // one that is missing gets the volumes of the topology anyway
+			if p.otherVolumes() { // a missing StatefulSet gets the topology's volumes anyway
 				hint += " --new-volumes-only"
 			}
 			d.refuse(Refusal{
@@ -93,7 +94,7 @@ func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
 	}
 }
 
-// refuseUnchecked refuses if nobody could tell when the next disk may go: all data might be lost, with every replica ready.
+// refuseUnchecked refuses several replacements without a health check: all data could be lost while every replica stays ready.
 func refuseUnchecked(pic *picture, d *draft, due []replacement) {
 	if len(due) > 1 && pic.Profile.Hooks.Gate == nil {
 		d.refuse(Refusal{
@@ -103,7 +104,7 @@ func refuseUnchecked(pic *picture, d *draft, due []replacement) {
 	}
 }
 
-// refuseEach refuses what would refuse one of the replacements when its turn has come. Only the first replica may be down.
+// refuseEach runs the checks of every replacement up front. Only the first replica may be down.
 func refuseEach(pic *picture, d *draft, due []replacement) {
 	for i, r := range due {
 		checks := []func(*draft){r.refuseStatic, r.refuseMissing, r.refuseDenied}
@@ -117,7 +118,7 @@ func refuseEach(pic *picture, d *draft, due []replacement) {
 	if len(due) == 0 {
 		return
 	}
-	// Nothing is waited for before the disk of a replica that is down goes, and the data of another one may still be on its way.
+	// A replica that is down is replaced without a health check, although another replica may still be re-replicating.
 	early := due[0].earlier == nil && pic.countAlreadyReplaced() > 0
 	others := slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
 		return !d.members.Down[id] || !early && (len(due) < 2 || id == due[0].id())
@@ -147,7 +148,7 @@ func refuseNoNewDisks(pic *picture, d *draft, due []replacement) {
 	}
 }
 
-// used returns the bytes of data that the database says the replica has; 0 if it was not asked.
+// used returns the replica's data size according to the database, or 0 if it was not queried.
 func (r replacement) used() (bytes int64) {
 	host := r.picture.currentHostname(r.id())
 	for _, disk := range r.Room.Disks {

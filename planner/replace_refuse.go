@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// newReplacement finds the replica that is to be replaced. It returns false if the plan is refused.
+// newReplacement validates the replica to replace. It returns false if the plan is refused.
 func newReplacement(pic *picture, d *draft, id regions.ReplicaID) (replacement, bool) {
 	if !mayReplace(pic, d, id.Cluster) {
 		return replacement{}, false
@@ -23,7 +23,7 @@ func newReplacement(pic *picture, d *draft, id regions.ReplicaID) (replacement, 
 	return r, passesAll(d, r.checks())
 }
 
-// mayReplace refuses unless there is a database, and all of it can be seen.
+// mayReplace refuses unless the database is installed and all clusters are available.
 func mayReplace(pic *picture, d *draft, cluster string) bool {
 	switch {
 	case len(d.plan.Refusals) > 0:
@@ -38,7 +38,7 @@ func mayReplace(pic *picture, d *draft, cluster string) bool {
 	return len(d.plan.Refusals) == 0
 }
 
-// replacementOf returns the replacement of a replica of the topology, with what an earlier run has on record of it.
+// replacementOf returns the replacement of a replica, with any progress that an earlier run recorded.
 func replacementOf(pic *picture, id regions.ReplicaID) replacement {
 	r := replacement{picture: pic, replica: replica{pic.findPool(id), id.Ordinal}}
 	if move := r.state().Record.MoveOf(id); move != nil && move.Kind == regions.MoveReplaced {
@@ -47,7 +47,6 @@ func replacementOf(pic *picture, id regions.ReplicaID) replacement {
 	return r
 }
 
-// checks returns all that may refuse it.
 func (r replacement) checks() []func(*draft) {
 	return []func(*draft){r.refuseStatic, r.refuseMissing, r.refuseOthers, r.refuseDenied, r.refuseNoQuorum}
 }
@@ -60,7 +59,7 @@ func passesAll(d *draft, checks []func(*draft)) bool {
 	})
 }
 
-// refuseStatic refuses if the new pod would start with a fixed list of members.
+// refuseStatic refuses if the new pod would start with a static member list.
 func (r replacement) refuseStatic(d *draft) {
 	hint := "add " + dynamicLine + " under spec and run `quorate apply` to remove the static member list from the pod template"
 	switch {
@@ -76,8 +75,8 @@ func (r replacement) refuseStatic(d *draft) {
 	})
 }
 
-// newTemplateHint says how the replica gets a template without that list. A controller updates from the highest number down, and no
-// healthy replica restarts while this one is out: only with OnDelete does a lower one come first.
+// newTemplateHint explains how to give the replica a template without the static list. A controller updates from the highest ordinal
+// down, and no healthy replica restarts while this one is down, so only OnDelete lets a lower ordinal go first.
 func (r replacement) newTemplateHint() string {
 	set, s := FindSet(r.state(), r.pool.name), r.pool.site
 	removed := r.members() != nil && len(r.members().Of(r.id())) == 0 // apply does not update a pod whose member was removed
@@ -91,8 +90,8 @@ func (r replacement) newTemplateHint() string {
 		"`quorate apply` and follow its instructions", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
 }
 
-// refuseMissing refuses if no StatefulSet would make the replica's pod. Of a database with a list, the next one that is missing is
-// started by this plan.
+// refuseMissing refuses if no StatefulSet would create the replica's pod. With dynamic membership, this plan starts the next missing
+// ordinal itself.
 func (r replacement) refuseMissing(d *draft) {
 	id, set := r.id(), FindSet(r.state(), r.pool.name)
 	switch {
@@ -117,8 +116,9 @@ func (r replacement) refuseMissing(d *draft) {
 	}
 }
 
-// refuseOthers refuses while another member is half in or half out. A removal may last for hours, and may need the replica that is down.
-// So does a join of which the database has not heard yet, and the replacement of a replica that still serves as it did.
+// refuseOthers refuses while another member is being added, removed or replaced. A replica that is down may still be replaced during a
+// removal, which can take hours and may need it, during a join that the database has not seen yet, or during a replacement that has not
+// started.
 func (r replacement) refuseOthers(d *draft) {
 	for _, m := range regions.Moving(r.answers...) {
 		own := m.Replica == r.id()
@@ -133,8 +133,8 @@ func (r replacement) refuseOthers(d *draft) {
 	}
 }
 
-// refuseDenied refuses if the disk cannot give up its name. A member that stays out can go on with the disk that it has, if people say so:
-// it may be an empty one.
+// refuseDenied refuses if the PV cannot be retained under a new PVC name. With --keep-pvc-names, a member that is down may reuse its
+// current volume, which may be empty.
 func (r replacement) refuseDenied(d *draft) {
 	id := r.id()
 	bound := slices.ContainsFunc(regions.DisksOf(r.state(), id, r.Now), func(disk regions.GivenUp) bool { return disk.Volume != "" })
@@ -181,7 +181,7 @@ func (r replacement) refuseNoQuorum(d *draft) {
 // MayBeIntact reports whether a PVC may still give its replica access to data. A PV whose node is gone counts: the node may return.
 func MayBeIntact(claim regions.ClaimState) bool { return hasVolume(claim) && !claim.Terminating }
 
-// claimsToDiscard returns the replica's PVCs that the replacement deletes. A resumed one leaves the new PVCs alone.
+// claimsToDiscard returns the replica's PVCs that the replacement deletes. A resumed replacement keeps the new PVCs.
 func (r replacement) claimsToDiscard() []regions.ClaimState {
 	claims := claimsOf(r.state(), r.id())
 	if !r.keepsDisk() && (r.earlier == nil || r.earlier.Ended || r.startsOver()) {

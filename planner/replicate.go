@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// installVoters gives a new database as many voters as its promises assume, if it does not start with that many.
+// installVoters raises a new database's replication factor to survive.voters, if its default is lower.
 func installVoters(pic *picture, d *draft) {
 	how, want := pic.Profile.Hooks.Replication, pic.Topology.Spec.Survive.Voters
 	if how != nil && want > how.Fresh && len(pic.wanted()) >= want {
@@ -29,8 +29,8 @@ func (pic *picture) isReplicationFactorTooLow() bool {
 	return how != nil && len(pic.Replication) > 0 && regions.VotersOf(pic.Replication, how.Default) < pic.Topology.Spec.Survive.Voters
 }
 
-// raiseVoters gives a running database the voters that it lacks before a replica goes down. If the plan has nothing else to do,
-// it only adds a note, since the change copies data.
+// raiseVoters raises the replication factor before any replica goes down. If the plan has nothing else to do it only adds a note, because
+// the change copies data.
 func raiseVoters(pic *picture, d *draft) {
 	want := pic.Topology.Spec.Survive.Voters
 	updates := len(pic.outdatedReplicas().update) > 0
@@ -48,7 +48,7 @@ func raiseVoters(pic *picture, d *draft) {
 	}
 }
 
-// raiseVotersFirst does so for a database that spreads: once its new regions are there, and before the replicas that are too many leave.
+// raiseVotersFirst raises it during a multi-region expansion, after the new regions are added and before surplus replicas are removed.
 func raiseVotersFirst(pic *picture, d *draft) {
 	if pic.spreading && pic.isReplicationFactorTooLow() && len(pic.wanted()) >= pic.Topology.Spec.Survive.Voters &&
 		!putOffWhileSilent(pic, d, votersStep(pic.Topology.Spec.Survive.Voters,
@@ -57,7 +57,7 @@ func raiseVotersFirst(pic *picture, d *draft) {
 	}
 }
 
-// raiseVotersLate does the same once the plan has added enough replicas for it.
+// raiseVotersLate raises it once the plan has added enough replicas.
 func raiseVotersLate(pic *picture, d *draft) {
 	early := d.plan.runs(HookReplication)
 	if pic.isReplicationFactorTooLow() && !pic.incomplete() && !early && pic.addsReplicas() &&
@@ -76,8 +76,8 @@ func addVoters(pic *picture, d *draft) {
 	checkHealth(pic, d, step.ID)
 }
 
-// countRaised computes the exposure of all steps that take replicas down with the voters that the plan's first steps add.
-// Voters that are added late only count for the next plan, since a run applies the same rules to all its steps.
+// countRaised computes the fault tolerance of all disruptive steps with the raised replication factor. A factor that is raised late
+// counts only for the next plan, because a run applies the same rules to all its steps.
 func countRaised(pic *picture, d *draft) {
 	d.members.Layout.Replication = pic.raisedReplicationRules()
 	d.plan.Promise.Replication = d.members.Layout.Replication

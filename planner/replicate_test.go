@@ -13,15 +13,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// counted returns a plan made with the rules that the database reported.
 func counted(w *world, rules ...regions.Replication) *planner.Plan {
 	in := w.input()
 	in.Replication = rules
 	return planner.Build(in)
 }
 
-// TestMissingVotersComeFirst: with three voters no zone may fail while a replica restarts, so an update first raises their
-// number. If there is nothing else to do, there is only a note, and the plan stays empty.
+// Three voters do not tolerate the loss of a zone during a restart. If there is no update, the plan is empty and only has a note.
 func TestMissingVotersComeFirst(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -46,8 +44,7 @@ func TestMissingVotersComeFirst(t *testing.T) {
 	}
 }
 
-// TestLateVotersDoNotCountBefore: a scale-out raises the number of voters after its replicas are there. A run applies the
-// plan's rules to all its steps, so voters that come last do not count.
+// A scale-up raises the replication factor last. A run applies the plan's rules to all steps, so they must use the current factor.
 func TestLateVotersDoNotCountBefore(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -57,7 +54,7 @@ func TestLateVotersDoNotCountBefore(t *testing.T) {
 	assert.Equal(t, p.Promise.Replication[0].Voters, 3)
 }
 
-// TestWeakestDataIsNamed: rules that users set for some of their data are left alone, but they count.
+// User-defined replication rules are not changed, but count towards the survival goal.
 func TestWeakestDataIsNamed(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -74,8 +71,8 @@ func TestWeakestDataIsNamed(t *testing.T) {
 	golden.Assert(t, said.String(), "refusals-weakest-data.golden")
 }
 
-// TestUpgradeCanBeTakenBack: the data is kept at its version before the first replica moves. The upgrade is finalized at the
-// end of the run, or after the time that the topology gives.
+// The data version is pinned before the first replica is updated. The upgrade is finalized at the end of the run, or after
+// rollout.finalizeAfter.
 func TestUpgradeCanBeTakenBack(t *testing.T) {
 	t.Parallel()
 	hooks := func(p *planner.Plan) string {
@@ -100,8 +97,8 @@ func TestUpgradeCanBeTakenBack(t *testing.T) {
 		spec     []string
 		from, to string
 		steps    string
-		after    [2]string // one hour, and four days later
-		back     string    // to the former version, one hour later
+		after    [2]string // steps one hour and four days later
+		back     string    // steps of a rollback one hour later
 	}{
 		"to the next release": {usual, "v25.4.1", "v26.2.0", "settings hold update finalize26.2", [2]string{"", ""}, ""},
 		"with a finalization delay": {

@@ -7,15 +7,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Restart is what people named to be restarted.
+// Restart selects the replicas that the user wants to restart.
 type Restart struct {
-	Cluster string            // empty: all clusters
-	Replica regions.ReplicaID // its zero value: all of the cluster
-	// Instead: restarts of something else that were begun and are not finished are given up.
+	Cluster string            // empty for all clusters
+	Replica regions.ReplicaID // zero for all replicas of the cluster
+	// Instead abandons an unfinished restart with a different scope.
 	Instead bool
 }
 
-// Scope is what was named, as the clusters have it on record.
+// Scope returns the selection in the form that the state ConfigMaps record.
 func (r Restart) Scope() string {
 	if r.Replica != (regions.ReplicaID{}) {
 		return r.Replica.String()
@@ -23,12 +23,12 @@ func (r Restart) Scope() string {
 	return r.Cluster
 }
 
-// Names tells whether a replica is among those that were named.
+// Names reports whether a replica is selected.
 func (r Restart) Names(id regions.ReplicaID) bool {
 	return (r.Cluster == "" || r.Cluster == id.Cluster) && (r.Replica == (regions.ReplicaID{}) || r.Replica == id)
 }
 
-// In are the replicas of a cluster that were named, in the order in which updates take them.
+// In returns a cluster's selected replicas, in update order.
 func (r Restart) In(t *regions.Topology, state regions.ClusterState) []regions.ReplicaID {
 	c, _ := t.ClusterByName(state.Cluster)
 	out := slices.DeleteFunc(Expected(state), func(id regions.ReplicaID) bool {
@@ -39,24 +39,24 @@ func (r Restart) In(t *regions.Topology, state regions.ClusterState) []regions.R
 	return out
 }
 
-// BuildRestart makes the plan that restarts replicas, one at a time and as carefully as an update. It changes no
-// template. Which pods are to go is on record, so that the same command goes on where an earlier one ended.
+// BuildRestart builds the plan that restarts replicas one at a time, with the same checks as an update, and changes no template. The pods
+// to restart are recorded, so that re-running the command resumes an interrupted restart.
 func BuildRestart(in Input, r Restart) *Plan {
 	p := write(newPicture(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, listsFirst, r.plan})
-	p.Summary.Added = 0 // what the topology adds is for an apply
+	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }
 
-// round is how far restarts are that were begun, or are about to.
+// round is the progress of a new or interrupted rolling restart.
 type round struct {
 	Restart
-	sites []*site // those of the scope that the plan does not leave alone
-	// begun: some cluster has them on record, and ended: all replicas are restarted, and the record of it was about to go.
+	sites []*site // the available clusters in scope
+	// begun is set if some cluster has recorded the restart. finished is set if all replicas were restarted, and only the marker remains.
 	begun, ended bool
-	unrecorded   []*site // have them not on record yet
-	done         int     // replicas that are restarted already
+	unrecorded   []*site // clusters that have not recorded the restart yet
+	done         int     // replicas that are already restarted
 	down, up     []replica
-	left         bool // some cannot be restarted by this plan
+	left         bool // this plan cannot restart every replica
 }
 
 func (r Restart) plan(pic *picture, d *draft) {
@@ -82,7 +82,6 @@ func (r Restart) plan(pic *picture, d *draft) {
 	}
 }
 
-// look finds out how far the restarts are.
 func (r Restart) look(pic *picture) round {
 	now := round{Restart: r}
 	for _, s := range pic.sites {
@@ -93,7 +92,7 @@ func (r Restart) look(pic *picture) round {
 		switch {
 		case r.Cluster != "" && r.Cluster != s.name:
 			continue
-		case s.away(): // the replicas of an evacuated region are made anew when it comes back
+		case s.away(): // an evacuated region gets new pods when it is restored
 			now.left = now.left || s.absent != Evacuated
 			continue
 		case !mine:
@@ -107,8 +106,8 @@ func (r Restart) look(pic *picture) round {
 	return now
 }
 
-// count goes through the replicas of a cluster, as updates take them. Of those that are down the lowest comes first, since
-// some controllers make no pod before all below it are ready.
+// count visits a cluster's replicas in update order. Replicas that are down are ordered lowest first, because with OrderedReady no pod is
+// created until all lower ordinals are ready.
 func (now *round) count(pic *picture, s *site, first bool) {
 	var down []replica
 	for _, id := range now.In(pic.Topology, s.state) {
@@ -117,7 +116,7 @@ func (now *round) count(pic *picture, s *site, first bool) {
 		switch {
 		case now.ended:
 		case !first && (pod == nil || !s.state.Record.Restart.Owes(*pod)):
-			now.done++ // or it is on its way
+			now.done++ // or is restarting now
 		case pod == nil || pod.Terminating:
 		case pod.Up():
 			now.up = append(now.up, one)
@@ -129,7 +128,6 @@ func (now *round) count(pic *picture, s *site, first bool) {
 	now.down = append(now.down, down...)
 }
 
-// tell says what goes on, and what is given up.
 func (now *round) tell(d *draft) {
 	switch what, left := restartCommand(now.Scope()), len(now.down)+len(now.up); {
 	case now.ended, now.begun && left == 0 && !now.left:
@@ -141,7 +139,6 @@ func (now *round) tell(d *draft) {
 	}
 }
 
-// restartCommand is the command that restarts a scope.
 func restartCommand(scope string) string {
 	if scope == "" {
 		return "quorate restart"
@@ -149,7 +146,7 @@ func restartCommand(scope string) string {
 	return "quorate restart " + ShellWord(regions.InLine(scope))
 }
 
-// begin puts on record which pods are to go, before the first of them does.
+// begin records which pods to restart, before the first one is deleted.
 func (now *round) begin() Step {
 	return Step{
 		ID: "restart", Kind: KindHook, Cluster: now.Cluster, Summary: "Record the replicas to restart",
@@ -164,7 +161,7 @@ func (now *round) end() Step {
 	}
 }
 
-// named is the one replica that was named, if one was.
+// named returns the single selected replica, if any.
 func (now *round) named() []regions.ReplicaID {
 	if now.Replica == (regions.ReplicaID{}) {
 		return nil
@@ -172,8 +169,8 @@ func (now *round) named() []regions.ReplicaID {
 	return []regions.ReplicaID{now.Replica}
 }
 
-// mend restarts those that are down, which costs nothing, waits for all others, and makes sure of the database before a
-// healthy one is touched. A run that ended too early owes that look too.
+// mend restarts the selected replicas that are down, waits for all others, and checks database health before any healthy replica is
+// restarted. It also makes the health check that an interrupted run skipped.
 func (now *round) mend(pic *picture, d *draft) {
 	mended := 0
 	for _, one := range now.down {
@@ -196,7 +193,7 @@ func (now *round) mend(pic *picture, d *draft) {
 	}
 }
 
-// takes adds the step that restarts a replica, unless that has to wait.
+// takes adds the step that restarts a replica, and returns false if the step is deferred.
 func (now *round) takes(d *draft, one replica, step Step) bool {
 	step = d.exposed(step)
 	switch {
@@ -208,7 +205,7 @@ func (now *round) takes(d *draft, one replica, step Step) bool {
 		if step.Payload.Condition == ConditionReady {
 			d.takeDown(step)
 		} else {
-			d.link(step) // it is down until `recovered`
+			d.link(step) // the replica counts as down until step "recovered"
 		}
 		return true
 	}
@@ -220,7 +217,7 @@ func (pic *picture) restartStep(one replica) Step {
 	id, why, until := one.id(), "", ConditionReady
 	switch {
 	case !one.pool.serves(one.ordinal):
-		// It may need others that hang too before it is ready.
+		// Its readiness may depend on other replicas that are also stuck.
 		why, until = "the replica is already down, so a restart does not reduce availability", ConditionRunning
 	case pic.Profile.Hooks.Handover != nil:
 		why = "transfers leadership first if it is the leader"

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuse says why nothing can be restarted now.
 func (now *round) refuse(pic *picture, d *draft) {
 	switch {
 	case !pic.initialised && pic.incomplete():
@@ -46,11 +45,11 @@ func (now *round) refuse(pic *picture, d *draft) {
 	}
 }
 
-// refuseOthers: restarts of something else were begun and are not finished.
+// refuseOthers refuses while a restart with a different scope is unfinished, unless the user abandons it.
 func (now *round) refuseOthers(pic *picture, d *draft) {
 	told := []string{now.Scope()}
 	for _, s := range pic.sites {
-		other := s.state.Record.Restart // that of an evacuated region has no pods to restart
+		other := s.state.Record.Restart // nil for an evacuated region, which has no pods to restart
 		if other == nil || other.Ended || slices.Contains(told, other.Scope) || other.Scope != "" && !owes(s) {
 			continue
 		}
@@ -68,19 +67,18 @@ func (now *round) refuseOthers(pic *picture, d *draft) {
 	}
 }
 
-// codeUnfinished: people have to finish earlier restarts first, or give them up.
 const codeUnfinished = "restart-unfinished"
 
-// Firm reports whether the plan is refused for something that no answer of a silent cluster would change.
+// Firm reports whether the plan has a refusal that would remain if the unreachable clusters became reachable.
 func (p *Plan) Firm() bool {
 	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeUnfinished })
 }
 
-// owes tells whether any replica of the cluster is still to be restarted. If only the wait for others was not over, restarting those
-// may be what ends it.
+// owes reports whether any replica in the cluster still has to restart. If the earlier run was only waiting for other replicas,
+// restarting those may unblock it.
 func owes(s *site) bool { return slices.ContainsFunc(s.state.Pods, s.state.Record.Restart.Owes) }
 
-// refuseIncomplete: replicas are gone that only an apply brings back, or nobody would make one anew.
+// refuseIncomplete refuses if replicas are missing that only an apply recreates, or if pods are orphaned.
 func refuseIncomplete(d *draft, p *pool) {
 	set, replicas := FindSet(p.site.state, p.name), 0
 	if set != nil {
@@ -101,7 +99,7 @@ func refuseIncomplete(d *draft, p *pool) {
 	}
 }
 
-// refuseChanged: a pod would come back with another template, or its controller is about to restart some by itself.
+// refuseChanged refuses if a pod would restart with a different template, or if its controller is about to restart pods itself.
 func (now *round) refuseChanged(pic *picture, d *draft) {
 	for _, p := range pic.pools() {
 		if p.live == nil || p.site.away() {
@@ -123,9 +121,9 @@ func (now *round) refuseChanged(pic *picture, d *draft) {
 	}
 }
 
-// ReturnsChanged says how a replica would differ if its pod were deleted now; empty where it would come back as it is. A
-// controller makes a pod below the partition at the set's current revision, and others at the newest one. Plans and runs
-// ask it before a restart.
+// ReturnsChanged explains how a replica would differ if its pod were deleted now, or returns "". The controller creates pods below the
+// partition from the current revision, and the others from the update revision. Both the planner and the engine check this before a
+// restart.
 func ReturnsChanged(state regions.ClusterState, id regions.ReplicaID) string {
 	set, pod := FindSet(state, id.Pool), FindPod(state, id)
 	switch {

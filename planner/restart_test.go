@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restarting puts restarts on a cluster's record. The pods of the given ordinals are still the former ones.
+// restarting records a restart in a cluster's state ConfigMap. The pods with the pending ordinals have not restarted yet.
 func restarting(w *world, scope, cluster string, former ...int) {
 	record := &regions.RestartRecord{Scope: scope, Pods: map[string]string{"bank-0": "gone", "bank-1": "gone", "bank-2": "gone"}}
 	for _, ordinal := range former {
@@ -21,7 +21,6 @@ func restarting(w *world, scope, cluster string, former ...int) {
 	w.clusters[cluster].state.Record.Restart = record
 }
 
-// restartInput is what a plan sees, with a UID for each pod.
 func restartInput(w *world) planner.Input {
 	in := w.input()
 	for i := range in.Observed {
@@ -100,7 +99,7 @@ func TestBuildRestart(t *testing.T) {
 	golden.Assert(t, said.String(), "restart.golden")
 }
 
-// A replica whose disk would go with its pod is left alone, and keeps the restarts from their end.
+// A replica whose volume would be deleted with its pod is deferred, so the restart does not complete.
 func TestRestartKeepsDisks(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// retire deletes, as the last step, objects that are no longer in the overlays and contain no data.
+// retire deletes objects that are no longer in the overlays and hold no data. It is the last operation.
 func retire(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		noteStrange(d, s, s.dropped())

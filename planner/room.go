@@ -9,15 +9,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Room is what is known about the database's disks and load before a region is emptied. It is zero if nothing moves to the
-// other regions, or if nobody asked.
+// Room is the database's disk usage and load before replicas are stopped or removed. It is zero if no data moves, or if it was not
+// queried.
 type Room struct {
 	Disks   []Disk
-	Problem string // why it is not known
+	Problem string // why it is unknown
 }
 
-// refuseNoRoom refuses if the other regions could not carry the load of the region that leaves, and after a while copies of its
-// data: their replicas would fail too.
+// refuseNoRoom refuses if the other regions could not take over a stopped region's load and, eventually, its data.
 func refuseNoRoom(pic *picture, d *draft, leaving []regions.ReplicaID, agreed bool) {
 	if !agreed {
 		refuseWithoutRoom(pic, d, leaving, stayers{
@@ -27,7 +26,7 @@ func refuseNoRoom(pic *picture, d *draft, leaving []regions.ReplicaID, agreed bo
 	}
 }
 
-// stayers has the words for those that take over: as a place, and as replicas. instead is what people can do if they have no room.
+// stayers has the wording for the remaining replicas, as a location and as replicas, and the user's alternative if they lack capacity.
 type stayers struct{ place, replicas, instead string }
 
 func refuseWithoutRoom(pic *picture, d *draft, leaving []regions.ReplicaID, who stayers) {
@@ -64,7 +63,7 @@ func (r Room) refuseData(d *draft, leaving []string, who stayers) {
 	}
 }
 
-// refuseLoad spreads the load of all replicas evenly over those that stay: the topology gives each the same processors.
+// refuseLoad distributes the total load evenly over the remaining replicas, which all have the same CPU resources.
 func (r Room) refuseLoad(d *draft, leaving []string, how *kustomize.Stores, who stayers) {
 	busy := map[string]float64{} // a replica with several disks has a row for each
 	for _, disk := range r.Disks {

@@ -10,24 +10,23 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// Rotation says which certificates people want replaced, apart from those that are due.
+// Rotation selects the certificates to rotate, in addition to those that are due.
 type Rotation string
 
 // The rotations.
 const (
-	RotateCertificates Rotation = "certificates" // new ones for all replicas
-	RotateAuthority    Rotation = "authority"    // trust the next certificate authority too, so that clients can move to it
-	RotateFinish       Rotation = "finish"       // move the replicas to the next authority, and trust it alone
+	RotateCertificates Rotation = "certificates" // reissue the certificates of all replicas
+	RotateAuthority    Rotation = "authority"    // also trust a new CA, so that clients can migrate to it
+	RotateFinish       Rotation = "finish"       // move the replicas to the new CA, and trust only that CA
 )
 
-// RefuseRotation returns a refused plan if a rotation cannot begin, an empty plan if it is complete already, and otherwise nil.
-// If the clusters need any other change, that has to be applied first, in a run of its own, so that a rotation does only what
-// it was asked for. An interrupted rotation may continue.
+// RefuseRotation returns a refused plan if a rotation cannot start, an empty plan if it is already complete, and otherwise nil. Any other
+// change must first be applied in a separate run. An interrupted rotation may resume.
 func RefuseRotation(in Input, rotation Rotation) *Plan {
 	plan := Build(in)
 	in.Rotation = rotation
 	lost := in.replacement() > 0
-	if lost { // replacing the authority is the way out
+	if lost { // rotating the CA is the remedy
 		plan.Refusals = slices.DeleteFunc(plan.Refusals, func(r Refusal) bool { return r.Code == codeLostCA })
 	}
 	if len(plan.Refusals) > 0 {
@@ -61,24 +60,22 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 	return plan.notForCertificates(message, hint)
 }
 
-// notForCertificates returns the plan as a refused one without steps.
+// notForCertificates replaces the plan's steps with a refusal.
 func (p *Plan) notForCertificates(message, hint string) *Plan {
 	p.Steps, p.Refusals = []Step{}, []Refusal{{Code: "rotation-refused", Message: message, Hint: hint}}
 	return p
 }
 
-// lacksMore is the reason why certificates have to wait.
 const lacksMore = "the topology has other changes that are not applied yet"
 
-// rotated reports whether a rotation is complete, and notes what that means: if people repeat a command that was killed at its
-// very end, nothing is left to do.
+// rotated reports whether the rotation is already complete, as when the user repeats a command that was killed at its very end.
 func (p *Plan) rotated(states []regions.ClusterState, rotation Rotation) bool {
 	_, highest := certificates.Generations(states)
 	if !p.Empty() || len(p.Away()) > 0 || highest == 0 {
 		return false
 	}
 	switch move := certificates.Move(highest); {
-	case rotation == RotateAuthority && move == certificates.MoveTrustBoth: // certify has noted what comes next
+	case rotation == RotateAuthority && move == certificates.MoveTrustBoth: // ensureCertificates has noted the next step
 		return true
 	case rotation == RotateFinish && move == 0:
 		p.Notes = append(p.Notes, "the CA rotation is complete: all replicas have certificates from the new CA and trust only that CA")
@@ -87,8 +84,8 @@ func (p *Plan) rotated(states []regions.ClusterState, rotation Rotation) bool {
 	return false
 }
 
-// BuildRenewal returns a plan that only gives the replicas the certificates that are due. It must change nothing else, since a
-// scheduled renewal may have an old topology.
+// BuildRenewal builds a plan that only issues the certificates that are due. It must change nothing else, because a scheduled renewal may
+// use an outdated topology.
 func BuildRenewal(in Input) *Plan {
 	plan := Build(in)
 	restarts := slices.ContainsFunc(plan.Steps, Step.Disruptive) && !in.Profile.Certificates.TrustedAtStart
@@ -98,15 +95,15 @@ func BuildRenewal(in Input) *Plan {
 	return plan.notForCertificates(lacksMore, "run `quorate apply` first, or run this command with the last applied topology")
 }
 
-// againstRotation says why a rotation cannot begin, judging by the plan without it, and what to do. It is empty if the rotation
-// can begin or continue.
+// againstRotation explains why a rotation cannot start, based on the plan without it. The message is empty if the rotation can start or
+// resume.
 func (p *Plan) againstRotation(states []regions.ClusterState, rotation Rotation) (message, hint string) {
 	lowest, highest := certificates.Generations(states)
 	move, left := certificates.Move(highest), highest > 0 && !p.Empty() && p.changesOnlyTrust()
 	clientsHaveTime := move == certificates.MoveTrustBoth
 	switch {
 	case left && (rotation == RotateAuthority && clientsHaveTime || rotation == RotateFinish && !clientsHaveTime):
-		return "", "" // the rest of an interrupted rotation
+		return "", "" // resumes an interrupted rotation
 	case rotation == RotateFinish && move == 0:
 		return "no CA rotation is in progress", "to start a CA rotation, run `quorate certs rotate --ca`"
 	case rotation == RotateAuthority && move != 0:
@@ -117,8 +114,8 @@ func (p *Plan) againstRotation(states []regions.ClusterState, rotation Rotation)
 	return lacksMore, "run `quorate apply` first"
 }
 
-// againstReplacement says why an authority whose key is lost cannot be replaced now. Missing replicas and objects may come back
-// in the same run, since they may be missing because they lack certificates; what runs must stay as it is.
+// againstReplacement explains why a CA with a lost key cannot be rotated now. The same run may recreate missing replicas and objects,
+// which may be missing for lack of certificates, but must not change existing ones.
 func (p *Plan) againstReplacement() (message, hint string) {
 	if p.changesFields() || len(p.Leavers)+p.Summary.Removed > 0 {
 		return "the topology has other changes that would modify objects in the clusters",
@@ -127,13 +124,13 @@ func (p *Plan) againstReplacement() (message, hint string) {
 	return "", ""
 }
 
-// changesOnlyTrust reports whether a plan changes nothing but certificates, and the annotation that restarts replicas for them.
+// changesOnlyTrust also allows a change of the trust annotation.
 func (p *Plan) changesOnlyTrust() bool {
 	return !p.Has(func(t Traits) bool { return t.Replicas == Adds || t.Replicas == Regroups }) && !p.changesFields() &&
 		len(p.Leavers) == 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return len(o.Fields) == 0 })
 }
 
-// changesFields reports whether a plan changes a field of an existing object, apart from that annotation.
+// changesFields ignores the trust annotation.
 func (p *Plan) changesFields() bool {
 	return slices.ContainsFunc(p.Objects, func(o ObjectChange) bool {
 		return o.Action != ActionCreate && slices.ContainsFunc(o.Fields, func(f FieldChange) bool {
@@ -142,19 +139,18 @@ func (p *Plan) changesFields() bool {
 	})
 }
 
-// generation returns the generation that the certificates will have after the plan has run.
 func (pic *picture) generation() int { return targetGeneration(pic.Input) }
 
 func targetGeneration(in Input) int {
 	_, highest := certificates.Generations(in.states())
 	if len(in.away()) > 0 {
-		return highest // no move begins before every cluster has made the previous one
+		return highest // no phase starts until every cluster has completed the previous one
 	}
 	if next := in.replacement(); next > 0 {
 		return next
 	}
 	switch move := certificates.Move(highest); {
-	case move == certificates.MoveIssue: // a replacement was interrupted near its end
+	case move == certificates.MoveIssue: // a rotation was interrupted near its end
 		return highest + 1
 	case move == 0 && in.Rotation == RotateAuthority:
 		return highest + 1
@@ -164,12 +160,11 @@ func targetGeneration(in Input) int {
 	return highest
 }
 
-// trustAnnotation is in the pod templates of databases that read the trusted authorities only when they start. It counts how
-// often these have changed.
+// trustAnnotation counts the changes of the trust bundle, in the pod templates of databases that load it only at startup.
 const trustAnnotation = "quorate.dev/trust"
 
-// MarkTrust changes that annotation if the trusted authorities change, so that a rollout restarts the replicas, one at a time.
-// It reports whether it changed the desired objects.
+// MarkTrust updates the annotation in the desired objects if the trust bundle changes, which triggers a rolling restart. It reports
+// whether it changed anything.
 func MarkTrust(in Input) bool {
 	if !in.Topology.MountsCertificates() || !in.Profile.Certificates.TrustedAtStart {
 		return false
@@ -189,8 +184,8 @@ func MarkTrust(in Input) bool {
 	return changed
 }
 
-// trustChanges returns how often the trusted authorities of a cluster's replicas will have changed after the plan has run.
-// While a cluster is silent, no replica gets to trust a new authority.
+// trustChanges returns how often a cluster's trust bundle will have changed after the plan. No new CA is trusted while a cluster is
+// unavailable.
 func trustChanges(in Input, cluster string) int {
 	if in.Topology.IssuesCertificates() {
 		return certificates.TrustChanges(targetGeneration(in))
@@ -204,7 +199,7 @@ func trustChanges(in Input, cluster string) int {
 	return 0
 }
 
-// mapIn returns the map at a key of an object, and creates it if there is none.
+// mapIn returns the map at a key of an object, creating it if necessary.
 func mapIn(object map[string]any, key string) map[string]any {
 	inner, _ := object[key].(map[string]any)
 	if inner == nil {

@@ -13,61 +13,61 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SavedVersion is the format version of a saved plan: the document of a plan with two more members, which readers of 1.0 ignore.
+// SavedVersion is the format version of a saved plan: a plan document with two more fields, which readers of 1.0 ignore.
 const SavedVersion = "1.1"
 
-// Saved is a plan that was saved to be run later, together with what it was made from, so that the run can say what has changed
-// since. It contains no secrets: neither the values of Secrets nor digests of them.
+// Saved is a plan to apply later, with the baseline from which drift is detected. It contains neither the values of Secrets nor digests
+// of them.
 type Saved struct {
 	*Plan
 	Basis Basis `json:"basis"`
-	// Checksum is the checksum of the document with this value left empty. It reveals accidents and edits, but is not a signature.
+	// Checksum covers the document with this field left empty. It detects corruption and edits, but is not a signature.
 	Checksum string `json:"checksum"`
 }
 
-// Basis is what a saved plan was made from, as far as it must not change before the plan runs.
+// Basis has the inputs of a saved plan that must not change before it is applied.
 type Basis struct {
 	Topology map[string]any `json:"topology"` // as read, with defaults, and without the values of Secrets
 	Profile  string         `json:"profile"`  // a digest of the profile's definition
 	Offline  bool           `json:"offline,omitempty"`
 	// ForceManagers are the field managers whose values the plan overwrites.
 	ForceManagers []string `json:"force_managers,omitempty"`
-	// Again: pod templates that a rollback has taken back may run again.
+	// Again allows pod templates that were rolled back to be re-applied.
 	Again bool `json:"again,omitempty"`
-	// NewCA: a new certificate authority may be made if only disks are left of the database.
+	// NewCA allows a new CA if only the database's volumes remain.
 	NewCA bool `json:"new_ca,omitempty"`
-	// ExpectNodes: replicas may be restarted even if there is no node for them yet.
+	// ExpectNodes allows restarting replicas that no existing node could schedule.
 	ExpectNodes bool `json:"expect_nodes,omitempty"`
-	// LeaveClaims: disks that are given up may keep the names of their claims where volumes may not be changed.
+	// LeaveClaims allows retained PVCs to keep their names where they cannot be renamed.
 	LeaveClaims bool `json:"leave_claims,omitempty"`
-	// NewDisks: no volume grows, and the StatefulSets get the new volume templates all the same.
+	// NewDisks updates the volumeClaimTemplates without expanding any PVC.
 	NewDisks bool `json:"new_disks,omitempty"`
-	// RestartToGrow: replicas may be restarted so that their volumes grow.
+	// RestartToGrow allows restarting replicas to expand their volumes.
 	RestartToGrow bool `json:"restart_to_grow,omitempty"`
-	// GitOpsSuspended: the user confirmed that no GitOps controller reconciles the StatefulSets.
+	// GitOpsSuspended is the user's confirmation that no GitOps controller reconciles the StatefulSets.
 	GitOpsSuspended bool `json:"gitops_suspended,omitempty"`
-	// SkipDataVolumeChecks: the user allowed data directories to move, or not to be on a PVC.
+	// SkipDataVolumeChecks allows data directories to move, or not to be on a PVC.
 	SkipDataVolumeChecks bool `json:"skip_data_volume_checks,omitempty"`
-	// AllowRemoval are the clusters from which the user allowed a removal. Continue ignores it, and uses Input.AllowRemoval.
+	// AllowRemoval are the clusters from which the user allowed a removal. ReplanSaved ignores it, and uses Input.AllowRemoval.
 	AllowRemoval []string `json:"allow_removal,omitempty"`
-	// Rebuilt has the clusters that somebody said were rebuilt, with the UIDs that were shown.
+	// Rebuilt has the clusters that the user declared rebuilt, with the UIDs that the user was shown.
 	Rebuilt map[string]string `json:"rebuilt,omitempty"`
-	// LoseDisk is the replica that a person named to start again with an empty disk.
+	// LoseDisk is the replica that the user asked to restart with an empty volume.
 	LoseDisk   regions.ReplicaID `json:"lose_disk,omitzero"`
-	DatabaseID string            `json:"database_id,omitempty"` // empty: none was recorded
+	DatabaseID string            `json:"database_id,omitempty"` // empty if none was recorded
 	Clusters   []ClusterBasis    `json:"clusters"`              // in rollout order
 }
 
-// ClusterBasis is one cluster as a saved plan knows it.
+// ClusterBasis is one cluster at the time of planning.
 type ClusterBasis struct {
 	Name    string           `json:"name"`
-	UID     string           `json:"uid,omitempty"`     // empty: not contacted
-	Emptied bool             `json:"emptied,omitempty"` // it had replicas before, but was empty when the plan was made
+	UID     string           `json:"uid,omitempty"`     // empty if the cluster was not contacted
+	Emptied bool             `json:"emptied,omitempty"` // it once had replicas, but was empty at planning time
 	Pools   []PoolBasis      `json:"pools"`
 	Objects []RenderedDigest `json:"objects"` // sorted
 }
 
-// PoolBasis is a StatefulSet as it was when the plan was made. UID is empty if there was none.
+// PoolBasis is a StatefulSet at the time of planning. UID is empty if it did not exist.
 type PoolBasis struct {
 	Name     string `json:"name"`
 	UID      string `json:"uid,omitempty"`
@@ -75,13 +75,13 @@ type PoolBasis struct {
 	Want     int    `json:"want"`     // according to the topology
 }
 
-// RenderedDigest is one object of an overlay.
+// RenderedDigest is the digest of one object in an overlay.
 type RenderedDigest struct {
 	Object regions.ObjectRef `json:"object"`
 	Digest string            `json:"digest"`
 }
 
-// Save returns the plan together with what it was made from, ready to be saved.
+// Save returns the plan together with its baseline.
 func Save(p *Plan, in Input) *Saved {
 	plan := *p
 	plan.FormatVersion = SavedVersion
@@ -139,7 +139,7 @@ func digestOf(v any) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// EncodeSaved writes a saved plan as one indented JSON document. The same plan gives the same bytes.
+// EncodeSaved encodes a saved plan as one indented JSON document. The output is deterministic.
 func EncodeSaved(s *Saved) ([]byte, error) {
 	unsealed := *s
 	unsealed.Checksum = ""
@@ -149,7 +149,7 @@ func EncodeSaved(s *Saved) ([]byte, error) {
 	}
 	sum := sha256.Sum256(data)
 	sealed := checksumMember("sha256:" + hex.EncodeToString(sum[:]))
-	at := bytes.LastIndex(data, checksumMember("")) // the document's last member
+	at := bytes.LastIndex(data, checksumMember("")) // the document's last field
 	return slices.Concat(data[:at], sealed, data[at+len(checksumMember("")):]), nil
 }
 
@@ -164,11 +164,11 @@ func encodeDocument(v any) ([]byte, error) {
 
 func checksumMember(sum string) []byte { return []byte(`"checksum": "` + sum + `"`) }
 
-// ErrNotSaved is the error for a document that is not a saved plan at all, whatever tool wrote it.
+// ErrNotSaved is the error for a document that is not a saved plan.
 var ErrNotSaved = errors.New("not a plan file saved by `quorate plan -o`")
 
-// DecodeSaved reads what EncodeSaved wrote. It refuses what Decode refuses, a plan that was printed instead of saved, and a
-// document that was changed after it was written.
+// DecodeSaved decodes the output of EncodeSaved. In addition to the checks of Decode, it rejects a plan that was printed instead of
+// saved, and a modified document.
 func DecodeSaved(data []byte) (*Saved, error) {
 	var s struct {
 		FormatVersion string  `json:"format_version"`

@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// saved returns the world's plan after it was saved and read again.
 func (w *world) saved() *planner.Saved {
 	w.Helper()
 	in := w.input()
@@ -28,7 +27,7 @@ func (w *world) saved() *planner.Saved {
 	return s
 }
 
-// goOnWith runs a saved plan on the world to its end.
+// goOnWith runs the remaining steps of a saved plan, and checks that nothing is left to do.
 func (w *world) goOnWith(s *planner.Saved, where string) {
 	w.Helper()
 	rest, moved := planner.Continue(s, w.input())
@@ -44,7 +43,6 @@ func (w *world) goOnWith(s *planner.Saved, where string) {
 	}
 }
 
-// TestSavedGoesOn: wherever a run of a saved plan is interrupted, the plan is accepted again and runs to its end.
 func TestSavedGoesOn(t *testing.T) {
 	t.Parallel()
 	for name := range scenarios(t) {
@@ -65,7 +63,6 @@ func TestSavedGoesOn(t *testing.T) {
 	}
 }
 
-// TestSavedDone: the steps that are done already are counted.
 func TestSavedDone(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -83,7 +80,6 @@ func TestSavedDone(t *testing.T) {
 	}
 }
 
-// TestSavedOffline: a plan made offline runs if all clusters are empty, and can be continued.
 func TestSavedOffline(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
@@ -104,12 +100,11 @@ func TestSavedOffline(t *testing.T) {
 	}
 }
 
-// isMoved reports whether something with this code has moved in the cluster.
 func isMoved(moved []planner.Moved, code, cluster string) bool {
 	return slices.ContainsFunc(moved, func(m planner.Moved) bool { return m.Code == code && m.Cluster == cluster })
 }
 
-// foreignChange is a change of the world that nobody reviewed, with the code that it should get.
+// foreignChange is an unreviewed change, with its expected drift code.
 type foreignChange struct {
 	name, code, cluster string
 	make                func(*world)
@@ -146,7 +141,6 @@ func foreignChanges() []foreignChange {
 	}
 }
 
-// TestSavedSaysWhatMoved: each change that nobody reviewed is described.
 func TestSavedSaysWhatMoved(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder
@@ -164,8 +158,7 @@ func TestSavedSaysWhatMoved(t *testing.T) {
 	golden.Assert(t, said.String(), "moved.golden")
 }
 
-// TestSavedStale: any change by others, before the run or in the middle of it, makes a saved plan stale and is named. Without
-// one the plan is not stale.
+// The change may happen before or during the run. The run's own changes do not make the plan stale.
 func TestSavedStale(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
@@ -184,8 +177,7 @@ func TestSavedStale(t *testing.T) {
 	})
 }
 
-// TestSavedAgainstHands: if somebody writes a value into a field that the plan changes, the plan is stale, unless the value is
-// the one before or the one after.
+// Editing a field that the plan changes makes it stale, unless the value is the planned old or new value.
 func TestSavedAgainstHands(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
@@ -203,7 +195,7 @@ func TestSavedAgainstHands(t *testing.T) {
 	})
 }
 
-// TestSavedMends: a replica that has gone down since is repaired; a healthy one that the plan leaves alone is not restarted.
+// A replica that went down after planning is repaired. An unplanned restart of a healthy replica counts as drift.
 func TestSavedMends(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -220,7 +212,7 @@ func TestSavedMends(t *testing.T) {
 	}
 }
 
-// TestSavedAfterSilence: a cluster that was not seen was not reviewed either.
+// The changes to an unreachable cluster were not reviewed.
 func TestSavedAfterSilence(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))

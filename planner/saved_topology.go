@@ -14,20 +14,19 @@ func plainTopology(t *regions.Topology) map[string]any {
 	dec := json.NewDecoder(bytes.NewReader([]byte(compactJSON(regions.Staying(t)))))
 	dec.UseNumber()
 	if err := dec.Decode(&out); err != nil {
-		return map[string]any{"unreadable": err.Error()} // a struct of strings and numbers always reads back
+		return map[string]any{"unreadable": err.Error()} // unreachable: the struct always round-trips
 	}
 	hideSecrets(out)
 	return out
 }
 
-// topologyOf returns the topology that a plan was made from. Up to commit 15f7125 saved plans contained the values of Secrets;
-// they are removed here.
+// topologyOf returns the saved topology without the values of Secrets, which plans saved up to commit 15f7125 contain.
 func (b Basis) topologyOf() map[string]any {
 	hideSecrets(b.Topology)
 	return b.Topology
 }
 
-// hideSecrets removes the values that patches write into Secrets from plain data, wherever the patches are.
+// hideSecrets removes the Secret values from all patches in JSON-like data.
 func hideSecrets(v any) {
 	switch v := v.(type) {
 	case []any:
@@ -50,8 +49,7 @@ func hideSecrets(v any) {
 	}
 }
 
-// reviewedTopology returns the part of a topology that a plan's digest covers: all of it except the values of Secrets, which
-// could be guessed from a digest.
+// reviewedTopology omits the values of Secrets, which could be guessed from a digest.
 func reviewedTopology(t *regions.Topology) any {
 	t = regions.Staying(t)
 	patches := slices.Clone(t.Spec.Patches)

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withSecret returns a deployment whose topology writes a password into a Secret of all clusters.
+// withSecret returns a topology with a patch that writes a password into a Secret.
 func withSecret(t *testing.T, password string) *regions.Topology {
 	t.Helper()
 	return deployment(t, "cockroachdb", three, promised,
@@ -16,8 +16,8 @@ func withSecret(t *testing.T, password string) *regions.Topology {
 		`  - {target: {kind: StatefulSet}, patch: "- {op: add, path: /spec/template/spec/priorityClassName, value: urgent}"}`)
 }
 
-// TestSavedTopologyKeepsSecrets: a password in a patch of the topology gets into no saved plan and no digest. A plan that an
-// earlier version saved with the password in it still runs, and its other changes are shown without any password.
+// A password in a patch affects neither the saved plan nor its digest. A plan that an earlier version saved with the password still runs,
+// and its drift messages do not reveal the password.
 func TestSavedTopologyKeepsSecrets(t *testing.T) {
 	t.Parallel()
 	w := installed(t, withSecret(t, "hunter2"))

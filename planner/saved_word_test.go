@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// To run a saved plan, people have to repeat every override behind it, word for word: the file alone does not count.
+// Override flags must be repeated verbatim at apply time, so a plan file alone cannot set them.
 func TestOverrides(t *testing.T) {
 	t.Parallel()
 	all := planner.Basis{
@@ -25,8 +25,7 @@ func TestOverrides(t *testing.T) {
 	})
 }
 
-// Everything that a saved plan says about itself is either a fact, which is checked against the files and the clusters, or an
-// override that has to be given again.
+// Every field of a saved plan's baseline is either a fact, which is verified against the files and clusters, or an override flag.
 func TestNoWishIsBelievedFromTheFile(t *testing.T) {
 	t.Parallel()
 	facts := []string{"Topology", "Profile", "Offline", "DatabaseID", "Clusters"}

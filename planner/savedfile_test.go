@@ -53,7 +53,7 @@ func TestDecodeSaved(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-decode-saved.golden")
 }
 
-// reseal gives an edited file a matching checksum, as a malicious program would.
+// reseal gives an edited plan file a valid checksum, as a malicious program would.
 func reseal(file string) string {
 	at := strings.LastIndex(file, `"checksum": "`) + len(`"checksum": "`)
 	end := at + strings.Index(file[at:], `"`)
@@ -61,7 +61,6 @@ func reseal(file string) string {
 	return fmt.Sprintf("%ssha256:%s%s", file[:at], hex.EncodeToString(sum[:]), file[end:])
 }
 
-// TestSavedKeepsSecrets: only the name of a Secret gets into the file.
 func TestSavedKeepsSecrets(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
@@ -83,7 +82,7 @@ func TestSavedKeepsSecrets(t *testing.T) {
 	}
 }
 
-// FuzzDecodeSaved: what is accepted can be written and read again unchanged.
+// FuzzDecodeSaved checks that every plan that DecodeSaved accepts round-trips unchanged.
 func FuzzDecodeSaved(f *testing.F) {
 	f.Add([]byte(reseal(`{"format_version": "1.1", "deployment": "bank", "steps": [], "basis": {"topology": {"a": 1.50}, "clusters": null}, "checksum": ""}`)))
 	f.Fuzz(func(t *testing.T, data []byte) {

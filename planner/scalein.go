@@ -8,15 +8,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// turnToLeave says at which point of a plan replicas leave.
+// turnToLeave is the point in a plan at which replicas are removed.
 type turnToLeave int
 
 const (
-	// leaveFirst: before anything is applied. No template has changed then, and the others still let those that leave in.
+	// leaveFirst is before any apply, while no template has changed and the other replicas still accept the departing ones.
 	leaveFirst turnToLeave = iota
-	// leaveRepaired: once the replicas that stay are back, since the database needs them for it.
+	// leaveRepaired is after the remaining replicas have recovered, because the removal needs them.
 	leaveRepaired
-	// leaveLast: once the new replicas are there, which can take their data and their votes.
+	// leaveLast is after the scale-up, so that the new replicas can take over the data and the votes.
 	leaveLast
 )
 
@@ -33,35 +33,36 @@ func (pic *picture) turnToLeave() turnToLeave {
 	return leaveLast
 }
 
-// lacksReplicas reports whether replicas that stay have to be started, or let in, by the plan.
+// lacksReplicas reports whether the plan must start or join any of the remaining replicas.
 func (pic *picture) lacksReplicas() bool {
 	return slices.ContainsFunc(pic.pools(), func(p *pool) bool {
 		return p.replicas() < p.members || p.members > 0 && !p.site.away() && FindSet(p.site.state, p.name) == nil || len(p.joins) > 0
 	})
 }
 
-// mustLeaveFirst reports whether applying the overlays would get in the way of a removal.
+// mustLeaveFirst reports whether applying the overlays would obstruct a removal.
 func (pic *picture) mustLeaveFirst() bool {
 	return slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.templateChanged || p.site.leaves })
 }
 
-// halfOut reports whether an earlier run has begun to remove a replica that leaves. The database need not look healthy then.
+// halfOut reports whether an earlier run started to remove a replica. The database may then look unhealthy.
 func (pic *picture) halfOut() bool { return slices.ContainsFunc(pic.departing(), replica.moves) }
 
-// moves reports whether the replica has a recorded move that the database does not contradict. It only affects the order of steps.
+// moves reports whether the replica has a recorded membership change that the database does not contradict. It affects only the order of
+// steps.
 func (r replica) moves() bool {
 	return r.pool.move(r.ordinal) != nil && !isActiveMember(r.pool.site.state.Members, r.id())
 }
 
-// removalStarted reports whether the database confirms a recorded move: the replica is leaving, gone, or has no vote. Only such a removal
-// may finish without the survival-goal and capacity checks.
+// removalStarted reports whether the database confirms a recorded removal: the member is decommissioning, gone or a learner. Only such a
+// removal may finish without the survival goal and capacity checks.
 func (r replica) removalStarted() bool {
 	members := r.pool.site.state.Members
 	return r.pool.move(r.ordinal) != nil && members != nil &&
 		!slices.ContainsFunc(members.Of(r.id()), func(m regions.DatabaseMember) bool { return !m.Leaving && !m.Learner })
 }
 
-// leaveAt returns the operation that removes replicas if this is their turn.
+// leaveAt returns an operation that scales down if this is the chosen phase.
 func leaveAt(turn turnToLeave) operation {
 	return func(pic *picture, d *draft) {
 		if pic.turnToLeave() != turn {
@@ -77,7 +78,7 @@ func leaveAt(turn turnToLeave) operation {
 	}
 }
 
-// recall lets replicas stay that an earlier run began to take out, unless the plan does so already.
+// recall keeps replicas that an earlier run started to remove, unless the plan already has this step.
 func recall(pic *picture, d *draft) {
 	ids := identities(pic.recalled())
 	if len(ids) == 0 || slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return s.ID == "recall" }) {
@@ -90,7 +91,7 @@ func recall(pic *picture, d *draft) {
 	})
 }
 
-// scaleIn takes members out of the database, all at once or one by one as the profile says. Only then does each StatefulSet shrink.
+// scaleIn decommissions members, together or one at a time according to the profile, and then scales down each StatefulSet.
 func scaleIn(pic *picture, d *draft) {
 	left := pic.departing()
 	if len(left) == 0 {
@@ -99,11 +100,11 @@ func scaleIn(pic *picture, d *draft) {
 	refuseRemoval(pic, d, left)
 	if pic.turnToLeave() != leaveLast && !pic.halfOut() {
 		checkHealth(pic, d, "leave")
-		if pic.turnToLeave() == leaveFirst && pic.unverifiedRun() != "" { // a run has ended between two removals
+		if pic.turnToLeave() == leaveFirst && pic.unverifiedRun() != "" { // a run stopped between two removals
 			soak(d, "leave", pic.Topology.Spec.Rollout.SoakDuration())
 		}
 	}
-	// New replicas come last only because a member is half out, and follow at once: what is left in between is not for all times.
+	// If the scale-up comes last only because a removal is in progress, it follows immediately, and the layout in between is temporary.
 	passing := slices.ContainsFunc(left, replica.removalStarted) && pic.addsReplicas() && !pic.mustLeaveFirst()
 	for len(left) > 0 {
 		group := left
@@ -126,8 +127,8 @@ func scaleIn(pic *picture, d *draft) {
 	}
 }
 
-// nextToLeave chooses among the highest replicas of the pools: one that is half out, or down, or else of the region with the most
-// members, so that no region has most of the votes for longer than it must.
+// nextToLeave chooses among the pools' highest ordinals. It prefers a removal in progress, then a replica that is down, then the region
+// with the most members, so that no region holds a majority of votes for longer than necessary.
 func nextToLeave(pic *picture, d *draft, left []replica) replica {
 	highest := slices.DeleteFunc(slices.Clone(left), func(r replica) bool { return slices.Contains(left, replica{r.pool, r.ordinal + 1}) })
 	urgency := func(r replica) int {
@@ -181,12 +182,12 @@ func (pic *picture) scaleDownStep(r replica) Step {
 	return step
 }
 
-// leavesClaims reports whether a replaced replica keeps its PVC, because these credentials may not change PVs.
+// leavesClaims reports whether a replaced replica keeps its PVC, because the user may not modify PVs.
 func (pic *picture) leavesClaims(cluster string) bool {
 	return pic.LeaveClaims && slices.Contains(pic.VolumesDenied, cluster)
 }
 
-// Removed returns the replicas that leave for good.
+// Removed returns the replicas that the plan removes permanently.
 func (p *Plan) Removed() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range p.Steps {

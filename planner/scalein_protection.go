@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// codeRemovalNotAllowed is the refusal of a removal that scale-in protection blocks.
 const codeRemovalNotAllowed = "removal-not-allowed"
 
 // isScaleInProtected reports whether scale-in protection applies to this run. A topology can turn it on at once, but turns it off only for

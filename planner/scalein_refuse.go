@@ -7,10 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// formerNumbers is what people can always do about a removal that is refused.
 const formerNumbers = "restore the previous replica counts"
 
-// refuseRemoval refuses what stands in the way of replicas that leave. What an earlier run has begun may always be ended.
+// refuseRemoval checks the preconditions of a removal. A removal that an earlier run started is exempt from most of them.
 func refuseRemoval(pic *picture, d *draft, leaving []replica) {
 	if away := pic.away(); len(away) > 0 {
 		d.refuseAway(away, "", "scaling down requires all clusters to be available, but "+d.plan.whyAway())
@@ -40,7 +39,7 @@ func refuseRemoval(pic *picture, d *draft, leaving []replica) {
 	}
 }
 
-// refuseUnsettled refuses a removal during an update, and where the database lacks replicas that the plan could only bring back later.
+// refuseUnsettled refuses a removal during an update, or while replicas are down that the plan could recover only later.
 func refuseUnsettled(pic *picture, d *draft) {
 	for _, p := range pic.pools() {
 		set := FindSet(p.site.state, p.name)
@@ -63,12 +62,10 @@ func refuseUnsettled(pic *picture, d *draft) {
 	}
 }
 
-// refuseNoRoomLeft refuses if the replicas that stay could not carry the data or the load.
 func refuseNoRoomLeft(pic *picture, d *draft, leaving []regions.ReplicaID) {
 	refuseWithoutRoom(pic, d, leaving, stayers{"the remaining replicas", "the remaining replicas", "remove fewer replicas"})
 }
 
-// refuseKeeping refuses if the disks of the replicas could not be kept.
 func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 	for _, s := range pic.sites {
 		here := slices.DeleteFunc(slices.Clone(leaving), func(r replica) bool { return r.pool.site != s })
@@ -107,8 +104,8 @@ func volumesDenied(cluster string, ids []regions.ReplicaID) Refusal {
 	}
 }
 
-// refuseWeaker refuses a removal after which the members that are left would not keep the promise: the one for updates while more are
-// to leave, and the one for all times after the last. Those that stay count as up, since the run waits for them.
+// refuseWeaker checks survive.whileUpdating after each removal, and survive.failure after the last. The remaining replicas count as
+// ready, because the run waits for them.
 func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 	begun := !slices.ContainsFunc(pic.departing(), func(r replica) bool {
 		return slices.Contains(step.Payload.Targets, r.id()) && !r.removalStarted()
@@ -117,7 +114,7 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 		return
 	}
 	layout := d.members.Layout
-	layout.Replication = regions.Placed(layout.Replication) // ranges that are not spread yet are no reason to keep a member
+	layout.Replication = regions.Placed(layout.Replication) // unplaced ranges are no reason to keep a member
 	exposure := layout.Exposure(nil)
 	reason := BreaksPromise(exposure, d.plan.Promise.WhileUpdating)
 	if promise := d.plan.Promise.Failure; last && promise != "" && promise != regions.FailureNone && !exposure.Survives[promise] {
@@ -137,7 +134,7 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 	})
 }
 
-// movedRemovals names the replicas that would be removed now although the saved plan lets them stay.
+// movedRemovals returns the replica removals that are not in the saved plan.
 func (s *Saved) movedRemovals(fresh *Plan) []Moved {
 	var out []Moved
 	for _, id := range fresh.Removed() {

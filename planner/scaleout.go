@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scaleOut adds replicas to a database that has data: one at a time over all clusters, each ready, named and known to the
-// database before the next.
+// scaleOut adds replicas to an initialised database, one at a time across all clusters. Each is ready, has DNS records and is a member
+// before the next starts.
 func scaleOut(pic *picture, d *draft) {
 	if pic.Topology.RunsListMembers() {
 		joinAll(pic, d)
@@ -26,8 +26,8 @@ func scaleOut(pic *picture, d *draft) {
 	}
 }
 
-// toAdd yields the replicas that the topology adds, cluster by cluster. If evenly is set, the region with the fewest members at that point
-// of the plan gets the next, so that none has most of the votes for longer than it must.
+// toAdd yields the new replicas cluster by cluster. If evenly is set, the region with the fewest members gets the next one, so that no
+// region holds a majority of votes for longer than necessary.
 func toAdd(pic *picture, d *draft, evenly bool) iter.Seq[replica] {
 	var queues [][]replica
 	for _, s := range pic.sites {
@@ -66,8 +66,8 @@ func (pic *picture) replicasBetween(s *site, from, to func(*pool) int) []replica
 	return out
 }
 
-// start starts the pool's next replica and returns the step's ID. The pool's partition decides which template the replica gets:
-// the former one while an update is under way. member says that the database counts on this replica already.
+// start starts the pool's next replica and returns the step's ID. The partition determines its template, which is the previous one during
+// an update. member is true if the database already expects the replica.
 func start(d *draft, r replica, what, why string, member bool) string {
 	id, replicas := r.id(), r.ordinal+1
 	step := id.Cluster + "/scale/" + id.Pod()
@@ -79,8 +79,8 @@ func start(d *draft, r replica, what, why string, member bool) string {
 	return step
 }
 
-// growing lets the health checks between added replicas ignore missing copies of data: the next replica may be what they need.
-// After an update, and after the last added replica, no copy may be missing.
+// growing lets the health checks between added replicas ignore under-replicated data, which may need the next replica. After an update,
+// and after the last added replica, all data must be fully replicated.
 func growing(_ *picture, d *draft) {
 	adds := func(s Step) bool { return s.Traits().Replicas == Adds && !s.Payload.Missing }
 	steps := d.plan.Steps
@@ -93,7 +93,6 @@ func growing(_ *picture, d *draft) {
 	}
 }
 
-// lastChange returns the last step that changes replicas, or nil if none does.
 func lastChange(steps []Step) *Step {
 	for i := len(steps) - 1; i >= 0; i-- {
 		if steps[i].ChangesReplicas() {

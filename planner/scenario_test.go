@@ -19,7 +19,7 @@ const (
 	smaller = "home: h1*3"
 )
 
-// promised is the usual CockroachDB promise: five voters over three regions.
+// promised is the standard CockroachDB survival goal: five voters across three regions.
 const promised = "survive: {failure: region, voters: 5, whileUpdating: zone}"
 
 func TestPlans(t *testing.T) {
@@ -37,8 +37,7 @@ func TestPlans(t *testing.T) {
 	}
 }
 
-// TestResume crashes the run of each plan after each step that changes something: once when the replicas of the last step are
-// back, and once before that. A new plan then leads to the end.
+// Each run crashes after steps that change something, both before and after the step's replicas are ready. A new plan must converge.
 func TestResume(t *testing.T) {
 	t.Parallel()
 	for name := range scenarios(t) {
@@ -48,7 +47,7 @@ func TestResume(t *testing.T) {
 			for i, s := range p.Steps {
 				w.step(p, s)
 				if !crashes(p, i) || s.Kind == planner.KindProbe || s.Kind == planner.KindSoak || s.Kind == planner.KindVerifyDNS {
-					continue // they change nothing, so the crash would be the one after the step before
+					continue // a read-only step adds no new crash point
 				}
 				goOn(t, w.clone(), s.ID)
 				if s.Disruptive() {
@@ -61,8 +60,8 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// crashes reports whether a run is interrupted after the step. If QUORATE_SEEDS asks for many tries, that is after every step,
-// else after the first and the last of each kind and one in five of the others.
+// crashes selects the crash points: every step if QUORATE_SEEDS is set, otherwise the first and last step of each kind and every fifth
+// step.
 func crashes(p *planner.Plan, i int) bool {
 	alike := func(s planner.Step) bool { return s.Kind == p.Steps[i].Kind }
 	return os.Getenv("QUORATE_SEEDS") != "" || i%5 == 2 ||
@@ -79,14 +78,12 @@ func goOn(t *testing.T, w *world, crashedIn string) {
 	}
 }
 
-// takeDown sets the world to the moment before the new pods of these replicas are ready.
 func (w *world) takeDown(ids []regions.ReplicaID) {
 	for _, id := range ids {
 		w.clusters[id.Cluster].sets[id.Pool].pods[id.Ordinal].up = false
 	}
 }
 
-// text returns a plan in a few lines.
 func text(p *planner.Plan) string {
 	var b strings.Builder
 	for _, s := range p.Steps {
@@ -122,7 +119,7 @@ func text(p *planner.Plan) string {
 	return b.String()
 }
 
-// remarks returns a plan's notes and refusals.
+// remarks also lists the deferred steps.
 func remarks(p *planner.Plan) string {
 	var b strings.Builder
 	for _, n := range p.Notes {

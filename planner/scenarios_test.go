@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// installed returns a world whose database runs template A everywhere, at rest.
+// installed returns a deployment in steady state that runs template A.
 func installed(f fataler, t *regions.Topology) *world {
 	f.Helper()
 	w := newWorld(f, t, "A")
@@ -16,7 +16,7 @@ func installed(f fataler, t *regions.Topology) *world {
 	return w
 }
 
-// crashed returns a world whose first installation ended after the given step.
+// crashed returns a deployment whose first installation crashed after the given step.
 func crashed(f fataler, t *regions.Topology, step string) *world {
 	f.Helper()
 	w := newWorld(f, t, "A")
@@ -31,13 +31,13 @@ func crashed(f fataler, t *regions.Topology, step string) *world {
 	return nil
 }
 
-// change edits a world, in the middle of a scenario's line.
+// change applies edit to w and returns w, for chaining.
 func (w *world) change(edit func(*world)) *world {
 	edit(w)
 	return w
 }
 
-// scenarios returns the worlds by the name of the golden file of their plan. No plan is refused.
+// scenarios returns deployment constructors, keyed by the name of their plan's golden file. None of the plans is refused.
 func scenarios(t *testing.T) map[string]func() *world {
 	t.Helper()
 	usual := func() *regions.Topology { return deployment(t, "cockroachdb", three, promised) }
@@ -70,10 +70,9 @@ func scenarios(t *testing.T) map[string]func() *world {
 	return all
 }
 
-// to returns an edit that wants another template.
+// to returns an edit that changes the desired pod template.
 func to(image string) func(*world) { return func(w *world) { w.image = image } }
 
-// addUpdates adds databases that are changed in the intended way.
 func addUpdates(t *testing.T, all map[string]func() *world) {
 	t.Helper()
 	usual := func() *regions.Topology { return deployment(t, "cockroachdb", three, promised) }
@@ -104,7 +103,7 @@ func addUpdates(t *testing.T, all map[string]func() *world) {
 	})
 }
 
-// addRepairs adds databases in which something is down or was changed by hand.
+// addRepairs adds deployments with replicas that are down, or with manual changes.
 func addRepairs(t *testing.T, all map[string]func() *world) {
 	t.Helper()
 	usual := func() *regions.Topology { return deployment(t, "cockroachdb", three, promised) }
@@ -136,16 +135,15 @@ func addRepairs(t *testing.T, all map[string]func() *world) {
 	})
 }
 
-// addCorners adds cases in which two things happen at once.
 func addCorners(t *testing.T, all map[string]func() *world) {
 	t.Helper()
 	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
-	// A new pod must not start with the wrong template that the others are being replaced for.
+	// A new pod must not start with the faulty template that the other pods are being recreated to fix.
 	all["install-corrected-grown"] = func() *world {
 		w := crashed(t, deployment(t, "cockroachdb", three, promised), "usw1/names").change(to("B"))
 		return w.change(grown(t, "us: use1*4; west: usw1*3; eu: euw1*3"))
 	}
-	// Slot 0 is a replica that does not exist yet: initialising there would create a second database.
+	// Seed 0 is a replica that does not exist yet, so initialising it would create a second database.
 	all["take-over-region-added"] = func() *world {
 		return usual().change(byHand).change(grown(t, "asia: as1*3; "+three))
 	}
@@ -156,13 +154,13 @@ func addCorners(t *testing.T, all map[string]func() *world) {
 		}
 		return w
 	}
-	// The terminating pod comes back with its former template, since the partition is raised.
+	// The terminating pod is recreated from its previous template, because the partition is raised.
 	all["rolled-by-hand-going"] = func() *world {
 		w := usual().change(to("B"))
 		w.put("use1/bank", "template=B partition=0 pods=A,A,B- managers=kubectl")
 		return w
 	}
-	// The health check after the last replica never passed, although everything is as wanted.
+	// The live state matches the topology, but the final health check never passed.
 	all["unverified"] = func() *world {
 		return usual().change(func(w *world) { w.clusters["usw1"].state.Record.Database.Unverified = "20261105T040302Z-abcdef" })
 	}
@@ -196,7 +194,7 @@ func addGeneric(t *testing.T, all map[string]func() *world) {
 	}
 }
 
-// grown edits the topology's clusters.
+// grown returns an edit that changes the topology's clusters and replica counts.
 func grown(t *testing.T, text string) func(*world) {
 	return func(w *world) {
 		promise := promised
@@ -208,7 +206,7 @@ func grown(t *testing.T, text string) func(*world) {
 	}
 }
 
-// byHand makes it look as if kubectl apply -k had installed everything.
+// byHand makes the deployment look as if kubectl apply -k had installed it.
 func byHand(w *world) {
 	for name, k := range w.clusters {
 		k.state.Record, k.shared = regions.Record{}, []string{"kubectl"}
@@ -218,7 +216,7 @@ func byHand(w *world) {
 	}
 }
 
-// leaveVolumes leaves what remains of a deleted StatefulSet.
+// leaveVolumes adds the n PVCs that a deleted StatefulSet leaves behind.
 func (w *world) leaveVolumes(cluster string, n int) {
 	k := w.clusters[cluster]
 	for i := range n {

@@ -7,19 +7,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// security says whether replicas recognise one another by certificates.
+// security tells whether replicas authenticate each other with certificates.
 type security int
 
 const (
 	insecure  security = iota
-	eitherWay          // it has certificates, but also talks to replicas without any
+	eitherWay          // has certificates, but also accepts peers without any
 	secure
 )
 
-// understand reports whether replicas with these two settings can talk to each other.
 func understand(a, b security) bool { return max(a, b)-min(a, b) <= 1 }
 
-// certificatesAnnotation is in the templates of replicas whose certificates are optional.
 const certificatesAnnotation = "quorate.dev/tls"
 
 func securityOf(t *regions.Topology, template map[string]any) security {
@@ -34,14 +32,14 @@ func securityOf(t *regions.Topology, template map[string]any) security {
 	return secure
 }
 
-// mountsCertificates reports whether a pod template mounts the Secret with the trusted authorities.
+// mountsCertificates reports whether a pod template mounts the Secret with the trust bundle.
 func mountsCertificates(t *regions.Topology, template map[string]any) bool {
 	alone, among := certificatesIn(t, template)
 	return alone || among
 }
 
-// certificatesIn reports whether a pod template mounts that Secret alone, with all certificates in it, or among others that
-// cert-manager fills.
+// certificatesIn reports whether a pod template mounts that Secret directly, or in a projected volume together with cert-manager's
+// Secrets.
 func certificatesIn(t *regions.Topology, template map[string]any) (alone, among bool) {
 	spec, _ := template["spec"].(map[string]any)
 	volumes, _ := spec["volumes"].([]any)
@@ -61,7 +59,7 @@ func certificatesIn(t *regions.Topology, template map[string]any) (alone, among 
 	return alone, among
 }
 
-// Commands returns the profile with commands that every replica can run: replicas without certificates yet cannot use any.
+// Commands returns the profile with commands that every replica can run: without TLS while any replica lacks certificates.
 func (in Input) Commands() kustomize.Profile {
 	for _, state := range in.states() {
 		for _, pod := range state.Pods {
@@ -73,14 +71,13 @@ func (in Input) Commands() kustomize.Profile {
 	return in.Profile
 }
 
-// RunsInsecurely reports whether a pod was started without certificates, whatever its StatefulSet says now.
+// RunsInsecurely reports whether a pod was started without certificates, regardless of its StatefulSet's current template.
 func RunsInsecurely(t *regions.Topology, state regions.ClusterState, pod regions.PodState) bool {
 	template := templateOf(state, pod)
 	return template != nil && securityOf(t, template) == insecure
 }
 
-// NoneSecure reports whether no replica of any cluster has certificates, so that it does not matter which authorities were
-// trusted before.
+// NoneSecure reports whether no replica in any cluster has certificates, so that previously trusted CAs do not matter.
 func NoneSecure(t *regions.Topology, states []regions.ClusterState) bool {
 	return !slices.ContainsFunc(states, func(state regions.ClusterState) bool {
 		return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return !RunsInsecurely(t, state, pod) })
@@ -99,7 +96,7 @@ func templateOf(state regions.ClusterState, pod regions.PodState) map[string]any
 	return nil
 }
 
-// CommandsIn returns the profile with commands that a single replica can run, by its pod.
+// CommandsIn returns the profile with commands that one pod can run.
 func CommandsIn(t *regions.Topology, profile kustomize.Profile, pod map[string]any) kustomize.Profile {
 	if securityOf(t, pod) == insecure {
 		return profile.Plain()

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// changeSettings changes those of the database's own settings that do not suit clusters of pods, unless somebody has set them.
+// changeSettings changes database settings whose defaults do not suit Kubernetes, unless the user has set them.
 func changeSettings(pic *picture, d *draft) {
 	if len(pic.Profile.Settings) == 0 {
 		return
@@ -18,7 +18,7 @@ func changeSettings(pic *picture, d *draft) {
 	})
 }
 
-// listSettings lists what the steps change in the database itself, so that nobody finds a value there that no plan has named.
+// listSettings lists every database setting that the steps change, so that no change is hidden from the user.
 func listSettings(pic *picture, d *draft) {
 	for _, s := range d.plan.Steps {
 		changes := s.Traits().settings
@@ -34,7 +34,6 @@ func listSettings(pic *picture, d *draft) {
 	}
 }
 
-// unsetSettings are those that nobody has set yet.
 func unsetSettings(pic *picture, _ Payload) []SettingChange {
 	var out []SettingChange
 	for _, setting := range pic.Profile.Settings {
@@ -43,7 +42,7 @@ func unsetSettings(pic *picture, _ Payload) []SettingChange {
 	return out
 }
 
-// voterSetting is the number of voters of the data without a rule of its own.
+// voterSetting describes the change of the default replication factor.
 func voterSetting(pic *picture, p Payload) []SettingChange {
 	how := pic.Profile.Hooks.Replication
 	now := how.Fresh
@@ -53,7 +52,6 @@ func voterSetting(pic *picture, p Payload) []SettingChange {
 	return []SettingChange{{Name: how.Setting, Before: strconv.Itoa(now), After: strconv.Itoa(p.Voters)}}
 }
 
-// keptVersion and releasedVersion are the setting that keeps the data at its version during an upgrade.
 func keptVersion(pic *picture, _ Payload) []SettingChange {
 	return []SettingChange{{Name: pic.Profile.Upgrade.Finalization.Setting, After: pic.keptAt()}}
 }
@@ -62,7 +60,6 @@ func releasedVersion(pic *picture, _ Payload) []SettingChange {
 	return []SettingChange{{Name: pic.Profile.Upgrade.Finalization.Setting, Before: pic.keptAt()}}
 }
 
-// keptAt returns the version at which an upgrade keeps the data.
 func (pic *picture) keptAt() string {
 	if record := regions.RecordedUpgrade(pic.answers); record != nil {
 		return record.From

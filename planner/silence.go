@@ -8,18 +8,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Held is a step that is put off until every cluster answers again, or until a disk is no longer at risk.
+// Held is a step that is deferred, usually until every cluster is available or no volume is at risk.
 type Held struct {
-	Step    string `json:"step"` // its ID in the plan that will contain it
+	Step    string `json:"step"` // its ID in a later plan
 	Cluster string `json:"cluster,omitempty"`
 	Summary string `json:"summary"`
 	Reason  string `json:"reason"`
-	// Until is the condition for running the step, if that concerns neither an unreachable cluster nor a disk at risk.
+	// Until is the condition for running the step, unless that is an available cluster or a safe volume.
 	Until string `json:"until,omitempty"`
 }
 
-// refuseSilence refuses the plan while clusters do not answer, unless the others are known to have the database, and most of
-// the clusters that vote on the lock are among them.
+// refuseSilence refuses a plan with unavailable clusters, unless the others are known to have the database and form a lock quorum.
 func refuseSilence(pic *picture, d *draft) {
 	silent := pic.away()
 	if len(silent) == 0 {
@@ -47,7 +46,7 @@ func refuseSilence(pic *picture, d *draft) {
 	}
 }
 
-// refuseAway refuses what cannot be done without the clusters that the plan leaves alone.
+// refuseAway refuses an operation that needs the unavailable clusters.
 func (d *draft) refuseAway(away []string, step, message string) {
 	d.refuse(Refusal{
 		Code: "silent-cluster", Cluster: away[0], Step: step, Message: message,
@@ -86,9 +85,8 @@ func ClustersWith(ids []regions.ReplicaID) []string {
 	return slices.Compact(out)
 }
 
-// PromisedMeanwhile returns the failure that the database must still survive while a replica is down. A cluster that does not
-// answer, or is evacuated, counts as lost: that is the failure for which the promise was made, so only the quorum is left to
-// protect.
+// PromisedMeanwhile returns the failure that the database must still tolerate while a replica is down. An unreachable or evacuated
+// cluster already is the failure that the survival goal covers, so only the quorum must then be preserved.
 func (p *Plan) PromisedMeanwhile() regions.Failure {
 	if len(p.Away()) > 0 {
 		return regions.FailureNone
@@ -96,29 +94,27 @@ func (p *Plan) PromisedMeanwhile() regions.Failure {
 	return p.Promise.WhileUpdating
 }
 
-// putOff puts a step off, and notes why.
 func (d *draft) putOff(s Step, reason string) {
 	d.plan.Held = append(d.plan.Held, Held{Step: s.ID, Cluster: s.Cluster, Summary: s.Summary, Reason: reason})
 }
 
-// putOffUntil defers a step until a condition of its own is met.
 func (d *draft) putOffUntil(s Step, reason, until string) {
 	d.plan.Held = append(d.plan.Held, Held{Step: s.ID, Cluster: s.Cluster, Summary: s.Summary, Reason: reason, Until: until})
 }
 
-// HoldsBack reports whether the update of a replica is put off until every cluster answers.
+// HoldsBack reports whether the plan defers the update of a replica.
 func (p *Plan) HoldsBack(id regions.ReplicaID) bool {
 	return slices.ContainsFunc(p.Held, func(h Held) bool { return h.Step == updateID(id) })
 }
 
-// Tries reports whether replicas will run what the plan wants once it is done. While clusters are silent, a run may only write
-// pod templates, and put off the updates of all replicas.
+// Tries reports whether the replicas will run the planned templates after the run. While clusters are unavailable, a run may apply the
+// templates but defer every update.
 func (p *Plan) Tries() bool {
 	waits := slices.ContainsFunc(p.Held, func(h Held) bool { return strings.HasPrefix(h.Step, h.Cluster+"/partition/") })
 	return !waits && (len(p.Away()) == 0 || p.Summary.Disruptive > 0)
 }
 
-// putOffWhileSilent puts a step that concerns every cluster off as long as one of them does not answer, and reports whether it did.
+// putOffWhileSilent defers a step that affects every cluster, and reports whether it did.
 func putOffWhileSilent(pic *picture, d *draft, s Step) bool {
 	if len(pic.away()) == 0 {
 		return false
@@ -127,13 +123,13 @@ func putOffWhileSilent(pic *picture, d *draft, s Step) bool {
 	return true
 }
 
-// dropIdle removes the checks and settings that belong to an update if all its other steps are put off: running the same
-// command again while a cluster is silent then does not repeat them.
+// dropIdle removes an update's health checks and settings if all its other steps are deferred, so that re-running the command during an
+// outage does not repeat them.
 func dropIdle(pic *picture, d *draft) {
 	if len(d.plan.Held) == 0 || pic.unverifiedRun() != "" || slices.ContainsFunc(d.plan.Steps, Step.ChangesReplicas) {
 		return
 	}
-	needs := map[string][]string{} // what each removed step needed
+	needs := map[string][]string{} // the dependencies of each removed step
 	kept := []Step{}
 	for _, s := range d.plan.Steps {
 		var left []string

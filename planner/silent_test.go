@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// TestSilentCluster: a cluster that does not answer is named, the others are shown, and nothing that its silence makes unsafe is planned.
+// The plan names the unreachable cluster, covers the others, and omits every step that the outage makes unsafe.
 func TestSilentCluster(t *testing.T) {
 	t.Parallel()
 	for name := range scenarios(t) {
@@ -59,8 +59,7 @@ func checkSilence(t *testing.T, p *planner.Plan, gone string) {
 	}
 }
 
-// TestSilentUpdate: with one region gone, no replica of another region may be updated, and the plan says so. Steps that take
-// nothing down are done, once.
+// Non-disruptive steps still run, and are not planned again.
 func TestSilentUpdate(t *testing.T) {
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
 	w.image = "B"
@@ -79,7 +78,7 @@ func TestSilentUpdate(t *testing.T) {
 	}
 }
 
-// Of five members in regions of 2, 2 and 1, the region with one member may be silent while the others are updated, but not one with two.
+// With five members in regions of 2, 2 and 1, an update may proceed without the smallest region, but not without a larger one.
 func TestUpdateBesideASilentRegion(t *testing.T) {
 	t.Parallel()
 	for silent, updated := range map[string][]string{
@@ -105,7 +104,7 @@ func TestUpdateBesideASilentRegion(t *testing.T) {
 	}
 }
 
-// A run needs the lock in most regions, unless somebody gives up a region.
+// A run needs the lock in a majority of regions, unless --without excludes a region.
 func TestSilentMajority(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", "us: use1*3; eu: euw1*3"))
@@ -120,7 +119,6 @@ func TestSilentMajority(t *testing.T) {
 	}
 }
 
-// TestNotObserved: a cluster without an observation is silent, not empty.
 func TestNotObserved(t *testing.T) {
 	in := installed(t, deployment(t, "cockroachdb", three, promised)).input()
 	in.Observed = in.Observed[:2]
@@ -130,7 +128,7 @@ func TestNotObserved(t *testing.T) {
 	}
 }
 
-// TestOffline: an offline plan installs from nothing, whatever is observed.
+// An offline plan is always a fresh installation.
 func TestOffline(t *testing.T) {
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
 	fresh := text(w.build())
@@ -144,7 +142,6 @@ func TestOffline(t *testing.T) {
 	checkPlan(t, p)
 }
 
-// TestOrderOfObservations: it does not matter which cluster answered first.
 func TestOrderOfObservations(t *testing.T) {
 	for name := range scenarios(t) {
 		in := scenarios(t)[name]().input()

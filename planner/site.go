@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// site is one cluster of the topology, together with what was seen of it.
+// site is one cluster of the topology, with its observed state.
 type site struct {
 	name    string
 	region  string
@@ -15,17 +15,17 @@ type site struct {
 	state   regions.ClusterState
 	objects []regions.ObjectState
 	pools   []*pool
-	// answer is everything that was seen of it, or why nothing was.
+	// answer is the raw observation, even if the cluster is unavailable.
 	answer Observation
-	// absent says why the plan leaves the cluster alone; empty: it does not. If it is set, state and objects are empty.
+	// absent is the reason why the plan skips the cluster, if any. If it is set, state and objects are empty.
 	absent Absence
-	// emptied: the cluster had replicas before and has nothing now.
+	// emptied is set if the cluster once had replicas and now has no objects.
 	emptied bool
-	// leaves: the topology's file no longer has the cluster, so that all its replicas leave.
+	// leaves is set if the topology file no longer lists the cluster.
 	leaves bool
-	// keepsVolumes: a rollback leaves volume templates as they are, although it goes back to a topology with others.
+	// keepsVolumes is set if a rollback keeps volumeClaimTemplates that differ from the restored topology.
 	keepsVolumes bool
-	// destroyed: the plan takes the deployment out of all clusters.
+	// destroyed is set if the plan destroys the deployment.
 	destroyed bool
 }
 
@@ -48,15 +48,14 @@ func newSite(pic *picture, c regions.Cluster) *site {
 	return s
 }
 
-// unlisted reports whether the database is known to have no member in the cluster: a run that was adding it died early.
+// unlisted reports whether the database is known to have no member in the cluster, as after a run that crashed early while adding it.
 func (s *site) unlisted(pic *picture) bool {
 	return pic.Topology.RunsListMembers() && s.state.Members != nil && len(s.state.Listed()) == 0
 }
 
-// away reports whether the plan leaves the cluster alone and counts its replicas as down.
+// away reports whether the plan skips the cluster and counts its replicas as down.
 func (s *site) away() bool { return s.absent != "" }
 
-// wanted returns the replicas that the topology asks for in the cluster.
 func (s *site) wanted() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, p := range s.pools {
@@ -65,7 +64,6 @@ func (s *site) wanted() []regions.ReplicaID {
 	return out
 }
 
-// started reports whether any replica of the site was ever created.
 func (s *site) started() bool {
 	return slices.ContainsFunc(s.pools, func(p *pool) bool { return p.created > 0 })
 }
@@ -74,7 +72,7 @@ func (s *site) hasNodeIn(zone string) bool {
 	return slices.ContainsFunc(s.state.Nodes, func(n regions.NodeState) bool { return n.Zone == zone && n.TakesPods() })
 }
 
-// desiredRefs returns the references of the site's desired objects, sorted.
+// desiredRefs returns the references of the desired objects, sorted.
 func (s *site) desiredRefs() []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, o := range s.desired {
@@ -84,7 +82,6 @@ func (s *site) desiredRefs() []regions.ObjectRef {
 	return out
 }
 
-// dropped returns the recorded objects that the overlay no longer has.
 func (s *site) dropped() []regions.ObjectRef {
 	desired := s.desiredRefs()
 	var out []regions.ObjectRef
@@ -96,7 +93,6 @@ func (s *site) dropped() []regions.ObjectRef {
 	return out
 }
 
-// desiredSet returns the overlay's StatefulSet of that name, or nil if it has none.
 func (s *site) desiredSet(name string) map[string]any {
 	for _, object := range s.desired {
 		if ref := RefOf(object); ref.Is("StatefulSet") && ref.Name == name {

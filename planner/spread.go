@@ -9,9 +9,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A database that was installed for one cluster has names that mean other pods in every other cluster. With spec.spread its replicas
-// first get their names in the zone, in an ordinary update, and only then do others join. Those that are too many are updated like all
-// others, since the new ones must reach them, and leave last.
+// A database that was installed for one cluster uses hostnames that resolve to different pods in every other cluster. With spec.spread, a
+// normal update first gives its replicas names in the DNS zone, and only then do new replicas join. Surplus replicas are updated too,
+// because the new ones must reach them, and are removed last.
 
 func (pic *picture) replicasWithLocalHostnames() []regions.ReplicaID {
 	if !regions.Spreads(pic.Topology) {
@@ -46,15 +46,14 @@ func (pic *picture) hasExpansionStepsLeft() bool {
 	return len(pic.replicasWithLocalHostnames()) > 0 || pic.addsReplicas() || pic.isReplicationFactorTooLow()
 }
 
-// promiseOnTheWay lowers what is promised during restarts to what the replicas that there are can keep: the regions that the topology
-// counts on come later.
+// promiseOnTheWay lowers survive.whileUpdating to what the existing replicas can meet, because the new regions are added later.
 func promiseOnTheWay(pic *picture, d *draft) {
 	p, layout := &d.plan.Promise, d.members.Layout
 	if !pic.spreading || layout.Model == regions.ModelNone {
 		return
 	}
 	if !pic.hasExpansionStepsLeft() {
-		layout.Replication = regions.Placed(layout.Replication) // the plan waits for that first
+		layout.Replication = regions.Placed(layout.Replication) // the plan waits for the placement first
 	}
 	failures := append([]regions.Failure{regions.FailureNone}, regions.Failures()...)
 	at := slices.Index(failures, p.WhileUpdating)
@@ -70,7 +69,7 @@ func promiseOnTheWay(pic *picture, d *draft) {
 	}
 }
 
-// refuseUnspread refuses manifests with which a replica would not get its name in the zone, or would not start.
+// refuseUnspread refuses manifests with which a replica would not advertise its name in the DNS zone, or would not start.
 func refuseUnspread(pic *picture, d *draft) {
 	if !regions.Spreads(pic.Topology) {
 		return
@@ -108,17 +107,17 @@ func (pic *picture) singleClusterManifestProblem(p *pool) string {
 	return ""
 }
 
-// proveNames has the replicas that run reach one another under their new names before any of them depends on that.
+// proveNames checks that the running replicas reach each other by their new hostnames before any of them depends on those.
 func proveNames(pic *picture, d *draft) { reach(pic, d, "reach") }
 
-// proveNamesEarly has those that serve do so before a repair gives another one its new name. Without a quorum they could not answer.
+// proveNamesEarly makes that check before a repair renames a replica. Without a quorum, the replicas could not respond.
 func proveNamesEarly(pic *picture, d *draft) {
 	if regions.Spreads(pic.Topology) && pic.outdatedReplicas().updatedByRepair() > 0 && d.serves() {
 		reach(pic, d, "before/reach")
 	}
 }
 
-// reach adds that step for the replicas that serve at this point of the plan.
+// reach checks the replicas that are ready at this point of the plan.
 func reach(pic *picture, d *draft, id string) {
 	if len(pic.replicasWithLocalHostnames()) == 0 || pic.Profile.Hooks.Who == nil {
 		return
@@ -142,10 +141,10 @@ func reach(pic *picture, d *draft, id string) {
 	})
 }
 
-// noteTheWay says what it costs, and what stays as it is.
+// noteTheWay also warns if traffic between regions is unencrypted.
 func noteTheWay(pic *picture, d *draft) {
 	p := d.plan.Promise
-	// later on it only grows, as any other does
+	// from then on it is a normal scale-up
 	if !pic.spreading || len(pic.replicasWithLocalHostnames()) == 0 && p.AtRest.Survives[p.Failure] {
 		return
 	}

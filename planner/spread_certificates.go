@@ -11,17 +11,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The overlay can give certificates to an etcd that runs from the user's own manifests, in the same two runs as with those of the profile.
-// What is refused here would keep a member from starting or from getting ready, or cut its clients off.
+// The overlay can add certificates to an etcd that runs from the user's own manifests, in the same two runs as with the profile's
+// manifests. These checks refuse configurations that would keep a member from starting or becoming ready, or would lock out its clients.
 
-// startIn reads how the pods of a template start a database whose certificates are named by flags.
+// startIn parses a pod template's command line. It returns false unless the database configures its certificates with flags.
 func startIn(c regions.Cluster, template map[string]any) (startup.Pods, startup.Start, bool) {
 	pods, err := startup.Of(template, "", c.Namespace, c.DNSDomain())
 	start, found := pods.Start()
 	return pods, start, err == nil && found && len(start.Known.Running.TLS.Listeners) > 0
 }
 
-// refuseOverOwn makes the checks of a cluster whose replicas have the user's own manifests, and their names by the overlay.
+// refuseOverOwn checks a cluster whose replicas run the user's own manifests with hostnames from the overlay.
 func refuseOverOwn(pic *picture, d *draft, s *site) {
 	if !regions.Spreads(pic.Topology) {
 		return
@@ -46,7 +46,7 @@ func refuseOverOwn(pic *picture, d *draft, s *site) {
 	}
 }
 
-// refuseOwnSecurity refuses to change between certificates that the user's manifests bring and anything else, and reports whether it did.
+// refuseOwnSecurity refuses to switch to or from certificates in the user's own manifests, and reports whether it did.
 func refuseOwnSecurity(pic *picture, d *draft, p *pool) bool {
 	t := pic.Topology
 	wanted := t.Spec.TLS.Mode == regions.TLSSecret
@@ -70,7 +70,7 @@ func refuseOwnSecurity(pic *picture, d *draft, p *pool) bool {
 	return true
 }
 
-// refuseTooEarly refuses to change certificates in a run that also renames replicas or lets new ones in.
+// refuseTooEarly refuses to change TLS settings in a run that also renames or adds replicas.
 func refuseTooEarly(pic *picture, d *draft, p *pool) {
 	wanted := securityOf(pic.Topology, podTemplate(p.site.desiredSet(p.name)))
 	if !pic.initialised || p.live == nil ||
@@ -92,7 +92,8 @@ func refuseTooEarly(pic *picture, d *draft, p *pool) {
 	})
 }
 
-// refuseTooOld refuses a version that does not know all the variables of the overlay, and whose members would refuse one another.
+// refuseTooOld refuses a version that does not support all of the overlay's environment variables, so that its members would reject each
+// other.
 func refuseTooOld(d *draft, p *pool, pods startup.Pods, start startup.Start) {
 	since := start.Known.Running.TLS.Since
 	for _, c := range pods.Spec.Containers {
@@ -107,7 +108,7 @@ func refuseTooOld(d *draft, p *pool, pods startup.Pods, start startup.Start) {
 	}
 }
 
-// refuseUnlistedServices refuses certificates that would not hold for a name by which clients reach the replicas.
+// refuseUnlistedServices refuses certificates that would not be valid for a Service through which clients reach the replicas.
 func refuseUnlistedServices(pic *picture, d *draft, p *pool) {
 	listed := pic.Topology.Spec.TLS.Services
 	var missing []string
@@ -126,18 +127,17 @@ func refuseUnlistedServices(pic *picture, d *draft, p *pool) {
 	}
 }
 
-// leadsTo reports whether a Service selects the pods of a StatefulSet.
 func leadsTo(service, set map[string]any) bool {
 	spec, _ := service["spec"].(map[string]any)
 	selector, _ := spec["selector"].(map[string]any)
 	metadata, _ := podTemplate(set)["metadata"].(map[string]any)
 	labels, _ := metadata["labels"].(map[string]any)
 	return len(selector) > 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(selector)), func(key string) bool {
-		return !strings.Contains(key, "kubernetes.io/pod-") && selector[key] != labels[key] // the controller adds those
+		return !strings.Contains(key, "kubernetes.io/pod-") && selector[key] != labels[key] // the controller adds these labels
 	})
 }
 
-// refuseUncertified refuses probes that fail once certificates are required. While they are optional, it only says so.
+// refuseUncertified refuses probes that fail once certificates are required. While they are optional, it only adds a note.
 func refuseUncertified(pic *picture, d *draft, p *pool, probes []string) {
 	if len(probes) == 0 {
 		return

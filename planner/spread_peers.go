@@ -10,36 +10,36 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The members of an etcd that others installed may show one certificate to clients, and another one to their peers, who also check it when
-// such a member calls them. No command of the profile goes to the port for peers, so both are judged by what a handshake shows.
+// The members of an adopted etcd may serve one certificate to clients and another to their peers, which also verify it on incoming
+// connections. No profile command uses the peer port, so both certificates are read from TLS handshakes.
 
-// loopback is the address at which the commands of a profile ask the replica in which they run.
+// loopback is the address at which a profile's commands reach their own replica.
 const loopback = "127.0.0.1"
 
-// memberRules is what the members of a cluster ask of certificates, once they run with the newest template.
+// memberRules are the requirements that a cluster's members place on certificates once they run the latest template.
 type memberRules struct {
 	start startup.Start
 	t     *regions.Topology
 }
 
-// rulesOf reads them from a pod template. It reports false unless the user's own manifests bring the certificates of such a database.
+// rulesOf returns false unless the certificates of such a database come from the user's own manifests.
 func rulesOf(t *regions.Topology, cluster string, template map[string]any) (memberRules, bool) {
 	c, _ := t.ClusterByName(cluster)
 	_, start, found := startIn(c, template)
 	return memberRules{start, t}, found && regions.Spreads(t) && t.Spec.TLS.Mode == regions.TLSSecret
 }
 
-// checksPeers is false if the members make certificates for their peers themselves, and take any.
+// checksPeers is false if the members generate their own peer certificates and accept any.
 func (r memberRules) checksPeers() bool {
 	return !r.start.Turned(r.start.Known.Running.TLS.Callers.Auto)
 }
 
-// checksAddress reports whether a name in a caller's certificate has to lead to the caller.
+// checksAddress reports whether a name in a connecting peer's certificate must resolve to that peer.
 func (r memberRules) checksAddress() bool {
 	return r.checksPeers() && !slices.ContainsFunc(r.start.Known.Running.TLS.Callers.AnyAddress, r.start.Turned)
 }
 
-// unfit says what is wrong with the certificates that a member shows, one sentence each. hosts are the names by which it is reached.
+// unfit returns one sentence per problem with a member's certificates. hosts are the names by which the member is reached.
 func (r memberRules) unfit(id regions.ReplicaID, own OwnCertificate, hosts ...string) []string {
 	var out []string
 	if lacks := notFor(leafOf(own.Shown), append(slices.Clone(hosts), loopback)); lacks != "" {
@@ -59,7 +59,7 @@ func (r memberRules) unfit(id regions.ReplicaID, own OwnCertificate, hosts ...st
 	return out
 }
 
-// notFor lists the names for which a certificate does not hold. Nothing is known of one that was not seen.
+// notFor lists the names for which a certificate is not valid. It returns "" for a nil certificate.
 func notFor(leaf *x509.Certificate, names []string) string {
 	if leaf == nil {
 		return ""
@@ -69,7 +69,7 @@ func notFor(leaf *x509.Certificate, names []string) string {
 	}), ", "))
 }
 
-// refusedCaller says why members of other clusters would refuse a member that calls them with this certificate.
+// refusedCaller explains why members in other clusters would reject a peer that connects with this certificate.
 func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate) string {
 	how := r.start.Known.Running.TLS.Callers
 	allows := func(flag string, such func(string) bool) bool {
@@ -91,7 +91,7 @@ func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate)
 	return ""
 }
 
-// needs says which names the certificates of a cluster's members need, beside those that they have. running are its present replicas.
+// needs lists the additional names that the certificates of a cluster's members need. running are its current replicas.
 func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 	all := "*." + cluster + "." + r.t.Spec.DNS.Zone
 	text := fmt.Sprintf("the server certificate must be valid for %s and %s", all, loopback)
@@ -122,8 +122,8 @@ func (pic *picture) peerRulesOfCluster(s *site) (memberRules, bool) {
 	return rulesOf(pic.Topology, s.name, podTemplate(s.desiredSet(s.pools[0].name)))
 }
 
-// refuseMemberCertificates refuses to tell the members of a name under which they would not take one of them. It also says what those need
-// that are still to come: only the step that lets one in can see its certificates.
+// refuseMemberCertificates refuses to rename a member whose certificates its peers would then reject. For new members it only notes the
+// requirements, because their certificates can be read only when they join.
 func refuseMemberCertificates(pic *picture, d *draft) {
 	asked := CertificatesAsks(pic.Input)
 	for _, s := range pic.sites {
@@ -164,13 +164,14 @@ func (r memberRules) refuse(d *draft, id regions.ReplicaID, own OwnCertificate, 
 	}
 }
 
-// ShowsOwnCertificates reports whether a new member has certificates from the user's own manifests, which UnfitMember judges.
+// ShowsOwnCertificates reports whether a new member has certificates from the user's own manifests, to be checked with
+// MemberCertificateProblem.
 func ShowsOwnCertificates(t *regions.Topology, state regions.ClusterState, pod regions.PodState) bool {
 	_, found := rulesOf(t, state.Cluster, templateOf(state, pod))
 	return found
 }
 
-// UnfitMember says what is wrong with the certificates that such a member shows, and what they need; empty: nothing.
+// UnfitMember describes what is wrong with such a member's certificates and which names they need, or returns "".
 func UnfitMember(t *regions.Topology, state regions.ClusterState, pod regions.PodState, own OwnCertificate) string {
 	rules, _ := rulesOf(t, state.Cluster, templateOf(state, pod))
 	unfit := rules.unfit(pod.ID, own, Host(t, pod.ID))

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ClustersToCheckForRotators returns the clusters whose CronJobs a plan needs in OwnSecrets.CronJobs.
+// ClustersToCheckForRotators returns the clusters whose CronJobs a plan needs in UserSecrets.CronJobs.
 func ClustersToCheckForRotators(in Input) []string {
 	if !keepsOwnSecrets(in) || !in.Topology.Secure() || in.Profile.Running.Spread.Rotator.Command == "" {
 		return nil
@@ -20,9 +20,9 @@ func ClustersToCheckForRotators(in Input) []string {
 	return out
 }
 
-// checkCertificateRotators refuses to spread a database while a CronJob would replace its certificates. `adopt --into` makes the same
-// check, but `helm upgrade` can recreate the CronJob at any time. Once the database is spread it only warns, so that repairs and
-// updates remain possible.
+// checkCertificateRotators refuses a multi-region expansion while a CronJob would replace the certificates. `adopt --into` makes the same
+// check, but `helm upgrade` can recreate the CronJob at any time. After the expansion it only warns, so that repairs and updates remain
+// possible.
 func checkCertificateRotators(pic *picture, d *draft) {
 	rotator := pic.Profile.Running.Spread.Rotator
 	for _, s := range pic.sites {

@@ -14,24 +14,25 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// A database that others installed keeps its own Secrets, which quorate neither reads nor copies. So before it spreads, the replicas are
-// asked for their certificates, and the new clusters whether they have Secrets of the same names.
+// An adopted database keeps its own Secrets, which quorate neither reads nor copies. Before a multi-region expansion, quorate therefore
+// reads the certificates from the replicas, and checks that the new clusters have Secrets with the same names.
 
-// OwnSecrets is what was found out about those.
+// OwnSecrets has the results of the checks on an adopted database's Secrets.
 type OwnSecrets struct {
-	// Certificates are those of the replicas of CertificatesAsks.
+	// Certificates has an entry for each replica from ReplicasToCheckCertificates.
 	Certificates map[regions.ReplicaID]OwnCertificate
-	// Exist tells, by cluster, whether each Secret of SecretsAsks is there. Those that nobody may look at are left out.
+	// Exist reports, by cluster, whether each Secret from SecretsToCheck exists. It omits Secrets that may not be read.
 	Exist map[string]map[string]bool
 	// CronJobs are those of the clusters of ClustersToCheckForRotators. CronJobErrors has the reason where they could not be listed.
 	CronJobs      map[string][]map[string]any
 	CronJobErrors map[string]string
 }
 
-// OwnCertificate has the chain that a replica shows, and those in its files, which it may not have read yet: in PEM, or empty if not known.
+// OwnCertificate has the PEM chain that a replica serves, and the mounted chain and trust bundle, which it may not have loaded yet.
+// Unknown values are empty.
 type OwnCertificate struct {
 	Shown, File, Trusted string
-	// Peer is the chain that it shows to other replicas, if that may be another one. Unseen says why such a replica did not show both.
+	// Peer is the chain that it serves to peers, if that can differ. Unseen is the reason why both chains could not be read.
 	Peer, Unseen string
 }
 
@@ -39,7 +40,7 @@ func keepsOwnSecrets(in Input) bool {
 	return regions.Spreads(in.Topology) && !in.Topology.MountsCertificates() && !in.Offline
 }
 
-// CertificatesAsks returns the replicas whose certificates have to hold for a name that they do not have yet.
+// CertificatesAsks returns the replicas whose certificates must be valid for a new hostname.
 func CertificatesAsks(in Input) []regions.ReplicaID {
 	if !keepsOwnSecrets(in) || !in.Topology.Secure() {
 		return nil
@@ -51,7 +52,7 @@ func CertificatesAsks(in Input) []regions.ReplicaID {
 	})
 }
 
-// SecretsAsks returns, for each cluster without a replica, the Secrets that its pods will need and that its overlay does not make.
+// SecretsAsks returns, for each cluster without replicas, the Secrets that its pods need and that its overlay does not create.
 func SecretsAsks(in Input) map[string][]string {
 	out := map[string][]string{}
 	for _, o := range in.present() {
@@ -77,7 +78,6 @@ func SecretsAsks(in Input) map[string][]string {
 	return out
 }
 
-// secretsOf returns the Secrets without which a pod does not start.
 func secretsOf(spec corev1.PodSpec) []string {
 	var out []string
 	need := func(name string, optional *bool) {
@@ -153,7 +153,7 @@ func (pic *picture) newCertificatesHint(s *site) string {
 		"valid for " + strings.Join(wildcards(pic.Topology, s.name), " ")
 }
 
-// wildcards returns names that cover all that the zone has for the replicas of these clusters.
+// wildcards returns wildcards that cover all DNS names of the replicas in these clusters.
 func wildcards(t *regions.Topology, clusters ...string) []string {
 	zone := strings.TrimSuffix(dns.Canonical(t.Spec.DNS.Zone), ".")
 	out := []string{"*." + zone}
@@ -173,7 +173,6 @@ func (pic *picture) hostnamesDuringExpansion(id regions.ReplicaID) []string {
 	return out
 }
 
-// leafOf returns the first certificate of a chain; nil if there is none.
 func leafOf(chain string) *x509.Certificate {
 	if all, err := certificates.Parse([]byte(chain)); err == nil && len(all) > 0 {
 		return all[0]
@@ -181,7 +180,6 @@ func leafOf(chain string) *x509.Certificate {
 	return nil
 }
 
-// namesIn returns all that a certificate is valid for.
 func namesIn(leaf *x509.Certificate) []string {
 	if leaf == nil {
 		return nil
@@ -209,7 +207,7 @@ func (pic *picture) userCertificateProblem(id regions.ReplicaID, own OwnCertific
 	if len(lacks) > 0 {
 		return "is not valid for " + strings.Join(lacks, ", ")
 	}
-	for _, chain := range []string{own.File, own.Shown} { // replicas with either have to work together
+	for _, chain := range []string{own.File, own.Shown} { // replicas with either must interoperate
 		held := certificates.Held{Trusted: own.Trusted, Chains: map[string]string{"": chain}}
 		if leaf := leafOf(chain); leaf != nil && own.Trusted != "" {
 			if why := held.Problem(certificates.Wanted{User: leaf.Subject.CommonName, Server: true}, nil, pic.Now); why != "" {
@@ -220,7 +218,7 @@ func (pic *picture) userCertificateProblem(id regions.ReplicaID, own OwnCertific
 	return ""
 }
 
-// refuseOwnCertificates refuses to give a replica a name for which its certificate does not hold.
+// refuseOwnCertificates refuses to give a replica a hostname for which its certificate is not valid.
 func refuseOwnCertificates(pic *picture, d *draft) {
 	checkCertificateRotators(pic, d)
 	if len(pic.Profile.Running.TLS.Listeners) > 0 {
@@ -264,7 +262,7 @@ func (pic *picture) reissueUserCertificateHint(own OwnCertificate) string {
 		"`quorate restart` with the previous topology"
 }
 
-// reloadOwn has the replicas read the renewed certificates that lie in their files.
+// reloadOwn makes the replicas load renewed certificates that are already mounted.
 func reloadOwn(pic *picture, d *draft) {
 	stale := slices.DeleteFunc(CertificatesAsks(pic.Input), func(id regions.ReplicaID) bool {
 		own := pic.OwnSecrets.Certificates[id]

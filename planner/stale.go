@@ -8,14 +8,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Moved is one thing that has changed since a plan was saved.
+// Moved is one change since a plan was saved.
 type Moved struct {
 	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption, volume
 	Cluster string `json:"cluster,omitempty"`
-	Message string `json:"message"` // what it was, and what it is now
+	Message string `json:"message"` // the old and the new value
 }
 
-// String returns one line for people.
+// String formats the drift as one line.
 func (m Moved) String() string {
 	if m.Cluster == "" {
 		return regions.OneLine(m.Message)
@@ -23,8 +23,7 @@ func (m Moved) String() string {
 	return regions.OneLine(m.Cluster + ": " + m.Message)
 }
 
-// MovedOffline says what has changed since the plan was saved, going by the topology and what is rendered from it. It contacts
-// no cluster. The order follows the topology and the overlays.
+// MovedOffline returns the drift in the topology, the profile and the rendered overlays, in that order. It contacts no cluster.
 func (s *Saved) MovedOffline(in Input) []Moved {
 	var out []Moved
 	for _, f := range diffObjects(s.Basis.topologyOf(), plainTopology(in.Topology)) {
@@ -44,7 +43,6 @@ func (s *Saved) MovedOffline(in Input) []Moved {
 	return out
 }
 
-// cluster returns what the saved plan knows about a cluster, or nil if it knows nothing.
 func (s *Saved) cluster(name string) *ClusterBasis {
 	for i := range s.Basis.Clusters {
 		if s.Basis.Clusters[i].Name == name {
@@ -81,13 +79,12 @@ func movedObjects(cluster string, before, after []RenderedDigest) []Moved {
 	return out
 }
 
-// Continue makes the plan with which a run carries out a saved one, whether nothing of it has been done yet or an earlier run
-// was interrupted at any point. It is made from what is seen now. Everything in it that is not in the saved plan is something
-// that has moved: another topology or rendering, another cluster behind a context, a field whose value is neither the one
-// before nor the one after, or a healthy replica taken down that the saved plan leaves alone. Repairing what is down is always
-// allowed. If anything has moved, the plan must not run.
+// Continue builds the plan that executes a saved plan from the live state, for a first run or after an interruption at any point.
+// Anything in it that the saved plan lacks is drift: a different topology or overlay, a different cluster behind a context, a field that
+// has neither its old nor its new value, or a restart of a healthy replica. Repairs are always allowed. The plan must not run if there is
+// any drift.
 //
-// The plan carries the saved plan's digest, since that is what was reviewed.
+// The plan carries the saved plan's digest, because that is what was reviewed.
 func Continue(s *Saved, in Input) (*Plan, []Moved) {
 	said := s.Basis
 	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = said.ForceManagers, said.Again, said.NewCA,
@@ -114,7 +111,7 @@ func Continue(s *Saved, in Input) (*Plan, []Moved) {
 	}
 	moved = append(moved, s.movedDisruptions(fresh, in)...)
 	moved = append(moved, slices.Concat(s.movedCommands(fresh, in), s.movedVolumes(fresh))...)
-	if moved = append(moved, s.movedLeavers(fresh)...); len(moved) == 0 { // otherwise the reason for a removal is named already
+	if moved = append(moved, s.movedLeavers(fresh)...); len(moved) == 0 { // otherwise the cause of a removal is already reported
 		moved = s.movedRemovals(fresh)
 	}
 	fresh.Digest = s.Digest
@@ -128,14 +125,13 @@ func orNone(text string) string {
 	return text
 }
 
-// movedSite checks that a cluster is still the same one, and that the size of each pool is between the one at the time and the
-// one that the plan leads to.
+// movedSite checks the cluster's UID, and that each pool's size is between its saved and its planned size.
 func (s *Saved) movedSite(now *site) []Moved {
 	name := now.name
 	was := s.cluster(name)
 	switch {
 	case was == nil:
-		return nil // the changed topology is reported already
+		return nil // already reported as topology drift
 	case was.UID == "" && !s.Basis.Offline:
 		return []Moved{{"cluster", name, "the cluster was unreachable when the plan was saved, but is reachable now"}}
 	case was.UID != "" && was.UID != now.state.UID:
@@ -143,7 +139,7 @@ func (s *Saved) movedSite(now *site) []Moved {
 			"cluster", name, fmt.Sprintf("context %q points to a different cluster: the UID was %s and is now %s", now.cluster.Context,
 				was.UID, now.state.UID),
 		}}
-	case now.emptied && !was.Emptied && s.Basis.Offline: // if the plan was made online, the StatefulSets identify the cluster
+	case now.emptied && !was.Emptied && s.Basis.Offline: // an online plan detects this from the StatefulSet UIDs
 		return []Moved{{"cluster", name, "the cluster has no replicas now, but the other clusters' state ConfigMaps show that it had " +
 			"replicas before"}}
 	}
@@ -179,7 +175,7 @@ func movedPool(before PoolBasis, now *pool) string {
 	return ""
 }
 
-// change returns what the saved plan does to an object, or nil if it leaves the object alone.
+// change returns the saved plan's change to an object, or nil.
 func (s *Saved) change(cluster string, ref regions.ObjectRef) *ObjectChange {
 	for i, c := range s.Objects {
 		if c.Cluster == cluster && refersTo(c.Object, ref) {
@@ -189,7 +185,7 @@ func (s *Saved) change(cluster string, ref regions.ObjectRef) *ObjectChange {
 	return nil
 }
 
-// movedChange says what in a change to an object is not in the saved plan.
+// movedChange returns the parts of an object change that are not in the saved plan.
 func (s *Saved) movedChange(now ObjectChange) []Moved {
 	was := s.change(now.Cluster, now.Object)
 	moved := func(code, format string, args ...any) []Moved {
@@ -223,7 +219,6 @@ func changedBy(f FieldChange) string {
 	return " (" + f.By + ")"
 }
 
-// takesOver reports whether the saved plan takes over fields of the object from other managers.
 func (s *Saved) takesOver(now ObjectChange) bool {
 	return slices.ContainsFunc(s.Steps, func(step Step) bool {
 		return step.Cluster == now.Cluster && slices.ContainsFunc(step.Payload.TakeOver, func(ref regions.ObjectRef) bool {
@@ -232,7 +227,6 @@ func (s *Saved) takesOver(now ObjectChange) bool {
 	})
 }
 
-// movedField says how a field change differs from the one in the saved plan.
 func movedField(was *ObjectChange, now FieldChange) string {
 	path := regions.InLine(now.Path)
 	before, after := valueTexts(now.Before, now.After)
@@ -257,7 +251,7 @@ func movedField(was *ObjectChange, now FieldChange) string {
 	return fmt.Sprintf("%s was %s and is now %s", path, after, before)
 }
 
-// movedDisruptions names the healthy replicas that would be taken down now although the saved plan leaves them alone.
+// movedDisruptions returns the restarts of healthy replicas that are not in the saved plan.
 func (s *Saved) movedDisruptions(fresh *Plan, in Input) []Moved {
 	approved := map[regions.ReplicaID]bool{}
 	for _, step := range s.Steps {
@@ -285,7 +279,7 @@ func (s *Saved) movedDisruptions(fresh *Plan, in Input) []Moved {
 	return out
 }
 
-// Done counts the steps of the saved plan that are done already, because the plan for the rest no longer has them.
+// Done counts the saved steps that the remaining plan no longer has.
 func (s *Saved) Done(left *Plan) int {
 	n := 0
 	for _, step := range s.Steps {

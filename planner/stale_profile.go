@@ -5,13 +5,12 @@ import (
 	"slices"
 )
 
-// ofFormerProfile reports whether an earlier version of quorate saved the plan with a profile to which today's only adds.
+// ofFormerProfile reports whether the plan was saved with an earlier version of the profile, which the current one only extends.
 func (s *Saved) ofFormerProfile(in Input) bool {
 	return slices.Contains(in.Profile.Formerly, s.Basis.Profile)
 }
 
-// movedCommands names steps that run commands in the database only because today's profile has them: the earlier profile did
-// not, so nobody has reviewed them.
+// movedCommands returns the hook steps that only the current profile adds, and that were therefore not reviewed.
 func (s *Saved) movedCommands(fresh *Plan, in Input) []Moved {
 	if !s.ofFormerProfile(in) {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestSavedByAFormerVersion: a plan that commit 9edf4ca saved still runs, unless today's version would do more in the database.
+// A plan saved by commit 9edf4ca still runs, unless the current version would run additional database commands.
 func TestSavedByAFormerVersion(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))
@@ -20,7 +20,7 @@ func TestSavedByAFormerVersion(t *testing.T) {
 	assert.Equal(t, len(moved), 0, "%v", moved)
 	assert.Equal(t, len(rest.Steps), len(s.Steps))
 
-	in.Replication = []regions.Replication{{Of: "RANGE default", Voters: 3}} // the promise assumes five
+	in.Replication = []regions.Replication{{Of: "RANGE default", Voters: 3}} // the survival goal assumes five
 	_, moved = planner.Continue(s, in)
 	assert.Assert(t, isMoved(moved, "profile", ""), "%v", moved)
 

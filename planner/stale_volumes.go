@@ -2,8 +2,8 @@ package planner
 
 import "slices"
 
-// remade returns what is expected of a StatefulSet that the saved plan makes anew: a run may have died while it was gone, and its last
-// pod with it.
+// remade relaxes the baseline of a StatefulSet that the saved plan recreates. A run may have crashed while the StatefulSet, and its last
+// pod, were missing.
 func (b PoolBasis) remade(now *pool) PoolBasis {
 	if now.live == nil || now.live.UID != b.UID {
 		b.UID, b.Want, b.Replicas = "", max(b.Want, b.Replicas), min(b.Want, b.Replicas, now.replicas())
@@ -11,13 +11,13 @@ func (b PoolBasis) remade(now *pool) PoolBasis {
 	return b
 }
 
-// creates reports whether the saved plan makes an object, for the first time or anew.
+// creates reports whether the saved plan creates or recreates an object.
 func (s *Saved) creates(now ObjectChange) bool {
 	was := s.change(now.Cluster, now.Object)
 	return was != nil && was.Action == ActionCreate || now.Object.Is("StatefulSet") && s.remakes(now.Cluster, now.Object.Name)
 }
 
-// movedVolumes names the volumes that would grow now in a cluster where the saved plan changes none: that cannot be taken back.
+// movedVolumes reports volume changes, which are irreversible, in clusters where the saved plan has none.
 func (s *Saved) movedVolumes(fresh *Plan) []Moved {
 	var out []Moved
 	for _, step := range fresh.Steps {

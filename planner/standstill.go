@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restart starts the missing replicas if too few are up for a quorum. None of them could become ready without the others, so it
-// does not wait for each. They start together only if the database certainly does not serve; otherwise one at a time, with a
-// new look at all clusters before each. It returns their number.
+// restart starts the missing replicas if too few are ready for a quorum, and returns their number. It does not wait for each, because
+// none can become ready alone. They start in parallel only if the database is certainly not serving; otherwise one at a time, with a
+// fresh read of all clusters before each.
 func restart(pic *picture, d *draft) int {
 	pools := pic.incompletePools()
 	if d.serves() || len(pools) == 0 {
@@ -40,7 +40,7 @@ func restart(pic *picture, d *draft) int {
 	return started
 }
 
-// awaitRestarted waits for all replicas that are down, once none is missing any more.
+// awaitRestarted waits for all replicas that are down, once none is missing.
 func awaitRestarted(pic *picture, d *draft) {
 	var down []regions.ReplicaID
 	for _, p := range pic.pools() {
@@ -58,7 +58,6 @@ func awaitRestarted(pic *picture, d *draft) {
 	d.recovered(down...)
 }
 
-// incompletePools returns the pools that lack replicas on which the database counts.
 func (pic *picture) incompletePools() []*pool {
 	return slices.DeleteFunc(pic.pools(), func(p *pool) bool { return p.replicas() >= p.members })
 }
@@ -66,8 +65,7 @@ func (pic *picture) incompletePools() []*pool {
 // serves reports whether the database has a quorum at this point of the plan.
 func (d *draft) serves() bool { return HasQuorum(d.members) }
 
-// HasQuorum reports whether enough replicas are up for the database to serve. If it is not known how many that takes, more than half
-// must be up.
+// HasQuorum reports whether enough replicas are ready for the database to serve. If the quorum model is unknown, it requires a majority.
 func HasQuorum(members regions.Membership) bool {
 	if members.Layout.Model == regions.ModelNone {
 		return 2*len(members.Down) < len(members.Layout.Members)

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// mostLost returns a database of which only one cluster is left: the StatefulSets of the others are gone, but their volumes exist.
+// mostLost deletes the StatefulSets of two of three clusters, and keeps their PVCs.
 func mostLost(t *testing.T, profile string) *world {
 	t.Helper()
 	promise := map[string][]string{"cockroachdb": {promised}, "etcd": {staticPlan}}
@@ -20,7 +20,7 @@ func mostLost(t *testing.T, profile string) *world {
 	})
 }
 
-// buildAsked returns the plan after the replicas were asked for a quorum; with a nil answer, none was asked.
+// buildAsked builds the plan after querying the replicas for quorum. With a nil answer, none is queried.
 func (w *world) buildAsked(answer func(regions.ReplicaID) planner.QuorumAnswer) *planner.Plan {
 	in := w.input()
 	for _, id := range planner.AsksQuorum(in) {
@@ -31,14 +31,14 @@ func (w *world) buildAsked(answer func(regions.ReplicaID) planner.QuorumAnswer) 
 	return planner.Build(in)
 }
 
-// Replicas are started together only if the database certainly does not serve: either no pod can run it, or every one was asked.
+// Quorum loss must be certain: either no pod is running, or every running pod reports it.
 func TestWhoIsStartedTogether(t *testing.T) {
 	t.Parallel()
 	none := func(id regions.ReplicaID) planner.QuorumAnswer { return planner.QuorumAnswer{Replica: id} }
 	last := func(w *world) { delete(w.clusters["use1"].sets, "bank"); w.leaveVolumes("use1", 3) }
 	for name, test := range map[string]struct {
 		change   func(*world)
-		answer   func(regions.ReplicaID) planner.QuorumAnswer // nil: none is asked
+		answer   func(regions.ReplicaID) planner.QuorumAnswer // nil: not queried
 		together bool
 	}{
 		"every pod reports no quorum": {answer: none, together: true},
@@ -82,7 +82,6 @@ func TestWhoIsStartedTogether(t *testing.T) {
 	}
 }
 
-// The database is asked only if the answer matters.
 func TestWhoIsAskedForAQuorum(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -109,7 +108,7 @@ func TestWhoIsAskedForAQuorum(t *testing.T) {
 	}
 }
 
-// Missing replicas are started before the plan waits for others, which may need them.
+// The other replicas may need the missing ones to become ready.
 func TestMissingReplicasAreNotWaitedWith(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to("B")).change(func(w *world) {
@@ -126,8 +125,7 @@ func TestMissingReplicasAreNotWaitedWith(t *testing.T) {
 	}
 }
 
-// An emptied cluster is filled before any replica is updated, even by the run after one that was killed meanwhile: until then
-// the database may lack copies.
+// No replica is updated until the wiped cluster is restored, because the database may be under-replicated until then.
 func TestEmptiedClusterIsFilledFirst(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(wipe("euw1")).change(to("B"))

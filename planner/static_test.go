@@ -13,13 +13,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// static has three members, one in each region. Every pod gets the list of all of them.
+// static has one member in each region.
 const (
 	static     = "us: use1*1; west: usw1*1; eu: euw1*1"
 	staticPlan = "survive: {failure: region}"
 )
 
-// addStatic adds a database whose replicas all vote in one group from the first start on, and that no command initialises.
+// addStatic adds scenarios for etcd, whose members all vote from their first start and need no init command.
 func addStatic(t *testing.T, all map[string]func() *world) {
 	t.Helper()
 	usual := func() *regions.Topology { return deployment(t, "etcd", static, staticPlan) }
@@ -39,7 +39,7 @@ func addStatic(t *testing.T, all map[string]func() *world) {
 	})
 }
 
-// After kubectl apply -k there is no record: the plan takes over ownership, holds the pools, writes the record, and takes nothing down.
+// After kubectl apply -k, the plan takes field ownership, pins the partitions and writes the state ConfigMap, without restarts.
 func TestStaticTakeOver(t *testing.T) {
 	w := installed(t, deployment(t, "etcd", static, staticPlan)).change(byHand)
 	p := w.build()
@@ -57,8 +57,7 @@ func TestStaticTakeOver(t *testing.T) {
 	}
 }
 
-// At rest a region may fail, while a member restarts nothing more, and between two members a region again: the plan says so for
-// each step.
+// The loss of a region is tolerated in steady state and between restarts. No failure is tolerated during a restart.
 func TestStaticExposure(t *testing.T) {
 	w := installed(t, deployment(t, "etcd", static, staticPlan)).change(to("B"))
 	p := w.build()
@@ -86,7 +85,7 @@ func TestStaticExposure(t *testing.T) {
 	}
 }
 
-// The list of members is part of every pod, so another list would restart all members and add none.
+// The member list is part of the pod template, so changing it would restart all members without adding any.
 func TestChangedMembersAreRefused(t *testing.T) {
 	installedOnce := func() *world { return installed(t, deployment(t, "etcd", static, staticPlan)) }
 	tests := map[string]struct {
@@ -135,7 +134,7 @@ func TestChangedMembersAreRefused(t *testing.T) {
 	}
 }
 
-// A member that lost its data may not come back under its old identity: it could vote a second time.
+// A member that lost its data must not rejoin under its old identity, because it could vote twice.
 func TestEmptiedMemberIsRefused(t *testing.T) {
 	p := installed(t, deployment(t, "etcd", static, staticPlan)).change(wipe("euw1")).build()
 	if got := refused(p); !slices.Equal(got, []string{"member-lost-its-data"}) {
@@ -143,8 +142,7 @@ func TestEmptiedMemberIsRefused(t *testing.T) {
 	}
 }
 
-// The same applies if the StatefulSet and its volumes were deleted but the record is left: the members were created once, so
-// they do not count as never started.
+// The state ConfigMap shows that the members were created, so they do not count as never started.
 func TestDeletedMembersAreRefused(t *testing.T) {
 	gone := func(w *world) { delete(w.clusters["euw1"].sets, "bank") }
 	p := installed(t, deployment(t, "etcd", static, staticPlan)).change(gone).build()
@@ -158,7 +156,7 @@ func TestDeletedMembersAreRefused(t *testing.T) {
 	}
 }
 
-// If no replica serves, none can tell which database it is, so what is down is repaired first.
+// Only a ready replica can report the database ID.
 func TestRecordWaitsForTheMending(t *testing.T) {
 	w := installed(t, deployment(t, "etcd", static, staticPlan)).change(to("C"))
 	for name, k := range w.clusters {
@@ -188,7 +186,7 @@ func TestStaticQuorumCountsEveryMember(t *testing.T) {
 	}
 }
 
-// TestUpgradeNote: what is known about a new minor version is noted once, and nothing about a patch release.
+// Advice about a new minor version is noted once. A patch release gets no note.
 func TestUpgradeNote(t *testing.T) {
 	var said strings.Builder
 	for _, image := range []string{"v3.6.17", "3.7.3", "v3.7.3", "v4.0.0", "v3.5.9"} {
@@ -203,7 +201,7 @@ func TestUpgradeNote(t *testing.T) {
 	golden.Assert(t, said.String(), "notes-upgrade.golden")
 }
 
-// Replicas that the topology adds to a database are not taken for those of an unfinished installation.
+// Replicas that the topology adds are not mistaken for an unfinished installation.
 func TestAddedMembersAreNotMissing(t *testing.T) {
 	p := installed(t, deployment(t, "etcd", static, staticPlan)).change(grown(t, "us: use1*2; west: usw1*2; eu: euw1*1")).build()
 	if len(p.Notes) > 0 {

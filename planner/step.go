@@ -6,101 +6,100 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Step is one thing to do. By their Needs, steps form a graph without cycles; they are listed in an order that respects it.
+// Step is one action of a plan. Steps form an acyclic graph through Needs, and are listed in topological order.
 type Step struct {
 	ID      string   `json:"id"` // unique, such as use1/partition/bank-2
 	Kind    Kind     `json:"kind"`
-	Cluster string   `json:"cluster,omitempty"` // empty: all clusters
+	Cluster string   `json:"cluster,omitempty"` // empty for all clusters
 	Region  string   `json:"region,omitempty"`
 	Needs   []string `json:"needs,omitempty"`
-	// Disrupts are the replicas that the step takes down for a while.
+	// Disrupts are the replicas that the step takes down temporarily.
 	Disrupts []regions.ReplicaID `json:"disrupts,omitempty"`
-	// Exposure says what the database survives while the step runs. Every disruptive step has it, and so do the steps in
-	// between during which all replicas are up (probe, soak).
+	// Exposure is the fault tolerance while the step runs. It is set for disruptive steps, and for the health checks and soaks between
+	// them.
 	Exposure *regions.Exposure `json:"exposure,omitempty"`
 	Summary  string            `json:"summary"`
 	Why      string            `json:"why,omitempty"`
 	Payload  Payload           `json:"payload,omitzero"`
 }
 
-// Payload is what the engine needs to run a step. Each kind uses a few fields. Objects are only named, never included, so that
-// no secret gets into a plan.
+// Payload has the parameters of a step. Each kind uses a few fields; the comments name the kinds by their JSON values. Objects are
+// referenced, never included, so that a plan contains no secrets.
 type Payload struct {
 	Objects []regions.ObjectRef `json:"objects,omitempty"` // namespace, apply, retire
-	Anew    []regions.ObjectRef `json:"anew,omitempty"`    // apply: objects that are deleted first, since they cannot change
-	// apply: StatefulSets that are created with their former pod template, and get the new one later
+	Anew    []regions.ObjectRef `json:"anew,omitempty"`    // apply: immutable objects that are deleted first
+	// apply: StatefulSets that are created with their previous pod template, and updated later
 	Former   []regions.ObjectRef `json:"former,omitempty"`
-	TakeOver []regions.ObjectRef `json:"takeOver,omitempty"` // apply: objects in which others own fields with equal values
-	Force    []ForcedObject      `json:"force,omitempty"`    // apply: objects in which values of named managers are overwritten
+	TakeOver []regions.ObjectRef `json:"takeOver,omitempty"` // apply: objects in which other managers own equal values
+	Force    []ForcedObject      `json:"force,omitempty"`    // apply: objects in which named managers are overwritten
 	Fault    Fault               `json:"fault,omitempty"`    // fault
 	Pool     string              `json:"pool,omitempty"`     // partition, scale, replace
 	Replicas *int                `json:"replicas,omitempty"` // scale: the new count
-	// scale: start several at once, since the database does not serve; hook HookCertificates: all clusters at once
+	// scale: start the replicas in parallel, because the database is down; HookCertificates: all clusters at once
 	Together bool `json:"together,omitempty"`
-	// scale: the database counts on these replicas already, so nothing has to be healthy first
+	// scale: the replicas are already members, so no health check is needed first
 	Missing   bool                `json:"missing,omitempty"`
 	Partition *int                `json:"partition,omitempty"` // partition: the new partition
-	Ordinal   *int                `json:"ordinal,omitempty"`   // partition: the replica that it updates; absent: a hold
+	Ordinal   *int                `json:"ordinal,omitempty"`   // partition: the replica to update; absent when pinning
 	Targets   []regions.ReplicaID `json:"targets,omitempty"`   // wait, verify-dns, init, replace, fault, heal, leave
-	// wait, scale, partition, replace, verify-dns: what ends the step; soak: what has to stay true meanwhile
+	// wait, scale, partition, replace, verify-dns: what completes the step; soak: what must stay true
 	Condition Condition  `json:"condition,omitempty"`
 	Duration  string     `json:"duration,omitempty"` // soak, probe, fault, hook HookEvacuated: a Go duration
-	Within    string     `json:"within,omitempty"`   // probe: how long it may take, instead of rollout.timeout
-	Growing   bool       `json:"growing,omitempty"`  // probe: replicas are added next, so some data may still lack copies
+	Within    string     `json:"within,omitempty"`   // probe: a timeout that overrides rollout.timeout
+	Growing   bool       `json:"growing,omitempty"`  // probe: a scale-up follows, so data may be under-replicated
 	Hook      string     `json:"hook,omitempty"`     // hook: which one, such as HookClusterID
 	Voters    int        `json:"voters,omitempty"`   // hook HookReplication
 	Rebuilt   *Successor `json:"rebuilt,omitempty"`  // hook HookRebuilt
-	Version   string     `json:"version,omitempty"`  // hook HookFinalize: of the data afterwards, such as 26.2; empty if no tag tells
-	Asked     bool       `json:"asked,omitempty"`    // hook HookFinalize: a person asked for it, whatever policy the database has
-	Back      bool       `json:"back,omitempty"`     // hook HookFinalize: the former version runs again, so no upgrade becomes final
-	// Generation is the generation of the certificates afterwards, and certificates issued after IssuedAfter count as new (hook
-	// HookCertificates).
+	Version   string     `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
+	Asked     bool       `json:"asked,omitempty"`    // HookFinalize: requested by the user, regardless of the database's policy
+	Back      bool       `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back, so nothing is finalized
+	// Generation is the resulting certificate generation. Certificates issued after IssuedAfter count as new (HookCertificates).
 	Generation  int       `json:"generation,omitempty"`
 	IssuedAfter time.Time `json:"issuedAfter,omitzero"`
-	// Trust: the step only changes which authorities the replicas trust. AskedAnew: it waits until cert-manager has issued what
-	// its Certificates ask for now (hook HookCertificates).
+	// Trust is set if the step changes only the trust bundle. AskedAnew is set if it waits for cert-manager to reissue the changed
+	// Certificates (HookCertificates).
 	Trust     bool `json:"trust,omitempty"`
 	AskedAnew bool `json:"askedAnew,omitempty"`
-	// Peers are the clusters for which tokens are issued (credentials). The tokens themselves go straight into their Secret.
-	// Tokens for clusters outside the topology are withdrawn in any case.
+	// Peers are the clusters for which tokens are issued (credentials). The tokens are written directly to their Secret. Tokens for
+	// clusters outside the topology are always removed.
 	Peers []string `json:"peers,omitempty"`
-	// Release gives the partition up for good; TakeBack holds it again (partition).
+	// Release releases the partition, and TakeBack pins it again (partition).
 	Release  bool `json:"release,omitempty"`
 	TakeBack bool `json:"takeBack,omitempty"`
-	// LoseDisk: the step exists because a person named a replica that may lose its disk (replace, wait, probe).
+	// LoseDisk is set if the step is part of --discard-volume (replace, wait, probe).
 	LoseDisk bool `json:"loseDisk,omitempty"`
-	// Founds: the list lets replicas found the database, instead of closing. Reported: it is closed once all founders have started (list).
+	// Founds enables bootstrap instead of disabling it. Reported disables it only once all initial members have started (list).
 	Founds   bool `json:"founds,omitempty"`
 	Reported bool `json:"reported,omitempty"`
-	// Replaces: the step is part of `quorate replace` (give-up, disk, remove, join, wait).
+	// Replaces is set if the step is part of `quorate replace` (give-up, disk, remove, join, wait).
 	Replaces bool `json:"replaces,omitempty"`
-	// MovesData: the members are gone only once the others have made their copies anew (remove).
+	// MovesData is set if the removal finishes only after the members' data is re-replicated (remove).
 	MovesData bool `json:"movesData,omitempty"`
-	// Rules are those by which failures are counted once the step is done (placement).
+	// Rules are the replication rules that determine fault tolerance after the step (placement).
 	Rules []regions.Replication `json:"rules,omitempty"`
-	// Last: the members count like all others until this step (remove).
+	// Last is set if the members count as normal members until this step (remove).
 	Last bool `json:"last,omitempty"`
-	// KeepsDisk: the replica has its new disk already (give-up).
+	// KeepsDisk is set if the replica keeps its current volume (give-up).
 	KeepsDisk bool `json:"keepsDisk,omitempty"`
-	// Discards are the disks that are deleted (discard).
+	// Discards are the volumes to delete (discard).
 	Discards []Discard `json:"discards,omitempty"`
-	// Leavers are the clusters whose members go (expel).
+	// Leavers are the removed clusters whose members are force-removed (expel).
 	Leavers []string `json:"leavers,omitempty"`
-	// LeaveClaims: disks that are given up keep the names of their claims (shrink).
+	// LeaveClaims is set if retained PVCs keep their names (shrink).
 	LeaveClaims bool `json:"leaveClaims,omitempty"`
 	// ScaleIn is what is written to every state ConfigMap (hook HookScaleIn).
 	ScaleIn *regions.ScaleInUpdate `json:"scaleIn,omitempty"`
-	// DeclaredLost: the user declared the replica's volume lost, so it may be discarded without a quorum (disk).
+	// DeclaredLost is set if the user declared the volume lost, so that it may be discarded without a quorum (disk).
 	DeclaredLost bool `json:"declaredLost,omitempty"`
-	// MayBeFull: the step does not wait for a database whose only trouble is that it takes no writes for lack of space.
+	// MayBeFull lets the step proceed if the database's only problem is an exhausted data quota.
 	MayBeFull bool `json:"mayBeFull,omitempty"`
-	// Claim is the volume claim that is enlarged, and Size what it asks for afterwards (grow).
+	// Claim is the PVC to expand, and Size is its new request (grow).
 	Claim string `json:"claim,omitempty"`
 	Size  string `json:"size,omitempty"`
-	// Remounts: a later step restarts the replica if its file system does not grow while it is mounted (grow).
+	// Remounts is set if a later step restarts the replica should online expansion fail (grow).
 	Remounts bool `json:"remounts,omitempty"`
-	// NewDisks: the step is part of a move to new disks. No volume grows before it (remake), and nobody has named its replica (give-up,
-	// disk, remove).
+	// NewDisks is set if the step is part of a migration to new volumes: no PVC is expanded first (remake), and the user did not name the
+	// replica (give-up, disk, remove).
 	NewDisks bool `json:"newDisks,omitempty"`
 }
 
@@ -109,10 +108,9 @@ type Condition string
 
 // The conditions.
 const (
-	ConditionRunning Condition = "running" // containers run, volumes are bound; readiness may need more
-	ConditionReady   Condition = "ready"   // ready, available, volumes bound, and the name servers give its addresses
+	ConditionRunning Condition = "running" // containers are running, and PVCs are bound
+	ConditionReady   Condition = "ready"   // ready and available, with bound PVCs and correct DNS records
 	ConditionSettled Condition = "settled" // the controller counts every replica as updated
-	// ConditionStanding is about the name server inside the step's cluster: all its replicas are ready with their newest
-	// template, and answer for the zone.
+	// ConditionStanding requires that all replicas of the cluster's DNS server are ready, run their latest template, and serve the zone.
 	ConditionStanding Condition = "standing"
 )

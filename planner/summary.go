@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// summarise completes a plan: it counts what the operations wrote, and adds the digest.
+// summarise completes a plan with its counts and its digest.
 func summarise(pic *picture, d *draft) {
 	notePromise(pic, d)
 	sum := &d.plan.Summary

@@ -9,13 +9,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A StatefulSet that somebody deleted is created again as it was. Its controller takes up the pods that run on without it, and
-// ends those that exceed its replica count. So the StatefulSet starts with as many replicas as there are pods, all held, and
-// with the pod template that they run. Changes of the topology come afterwards, as an ordinary update.
+// A deleted StatefulSet is recreated as it was. Its controller adopts the orphaned pods, and terminates those beyond its replica count.
+// The StatefulSet therefore starts with enough replicas for all pods, a pinned partition, and the template that they run. Topology
+// changes follow as a normal update.
 
-// TakeUp returns the object with which a pool's StatefulSet is created again around the pods that run without one. If there are
-// no such pods, it is the desired object itself. former has the pod templates of the recorded topology, for pods whose
-// ControllerRevision is gone. It fails if the StatefulSet could not take the pods up.
+// TakeUp returns the StatefulSet to create so that it adopts a pool's orphaned pods, or the desired object if there are none. previous
+// has the templates of the recorded topology, for pods whose ControllerRevision is gone. It fails if the pods cannot be adopted.
 func TakeUp(state regions.ClusterState, desired map[string]any, former Templates) (map[string]any, error) {
 	pool := RefOf(desired).Name
 	pods := state.Adrift(pool)
@@ -30,7 +29,7 @@ func TakeUp(state regions.ClusterState, desired map[string]any, former Templates
 	return WithTemplate(desired, was.template), nil
 }
 
-// WithTemplate returns a StatefulSet with another pod template; if that is nil, with its own.
+// WithTemplate returns a copy of a StatefulSet with another pod template, or the original if template is nil.
 func WithTemplate(set, template map[string]any) map[string]any {
 	if template == nil {
 		return set
@@ -40,15 +39,14 @@ func WithTemplate(set, template map[string]any) map[string]any {
 	return out
 }
 
-// formerly says what pods were created from.
+// formerly is the template from which orphaned pods were created.
 type formerly struct {
-	template map[string]any // nil: not known
+	template map[string]any // nil if unknown
 	revision string         // its ControllerRevision; empty if the template is from the recorded topology, without defaults
 }
 
-// formerOf finds the template of pods that run without a StatefulSet. It takes the ControllerRevision of the running pod with
-// the lowest number whose revision still exists: an update begins at the highest, and a template that does not run may be why
-// somebody deleted the StatefulSet. After that it tries the recorded template, and last the pods that do not run.
+// formerOf prefers the ControllerRevision of the lowest running ordinal: updates start at the highest, and a broken template may be why
+// the StatefulSet was deleted. It falls back to the recorded template, and then to the pods that are not running.
 func formerOf(state regions.ClusterState, pods []regions.PodState, recorded map[string]any) formerly {
 	if was := revisionOfPods(state, slices.DeleteFunc(slices.Clone(pods), func(p regions.PodState) bool {
 		return !p.Running()
@@ -71,8 +69,8 @@ func revisionOfPods(state regions.ClusterState, pods []regions.PodState) formerl
 	return formerly{}
 }
 
-// NeedsFormer reports whether a StatefulSet is gone from a database with data, and no ControllerRevision tells what its running
-// pods were created from, so that the recorded topology is needed.
+// NeedsFormer reports whether the plan needs Input.Former: an initialised database lacks a StatefulSet, and no ControllerRevision has the
+// template of its running pods.
 func NeedsFormer(in Input) bool {
 	pic := newPicture(in)
 	return pic.initialised && slices.ContainsFunc(pic.pools(), func(p *pool) bool {
@@ -98,8 +96,7 @@ func TemplatesOf(desired map[string][]map[string]any) Templates {
 	return out
 }
 
-// unfit says for each pod why the new StatefulSet could not take it up: somebody else owns the pod, the selector does not match
-// it, or the StatefulSet would give it other volumes.
+// unfit lists why the new StatefulSet could not adopt the pods: another owner, a selector mismatch, or different PVCs.
 func unfit(pods []regions.PodState, object map[string]any) []string {
 	var out []string
 	for _, pod := range pods {
@@ -152,8 +149,8 @@ func ClaimTemplatesOf(set map[string]any) []string {
 	return out
 }
 
-// takenUp returns the StatefulSet that a run will create around the pods of a pool that run without one, or nil if there are no
-// such pods. The plan treats it as if it existed.
+// takenUp returns the StatefulSet that a run will create for a pool's orphaned pods, or nil if there are none. The plan treats it as
+// existing.
 func (p *pool) takenUp(pic *picture) *regions.StatefulSetState {
 	pods := p.site.state.Adrift(p.name)
 	desired := p.site.desiredSet(p.name)
@@ -171,7 +168,7 @@ func (p *pool) takenUp(pic *picture) *regions.StatefulSetState {
 	}
 }
 
-// readTakenUp compares the template that the pods run with the one that the StatefulSet will get afterwards.
+// readTakenUp compares the template of the orphaned pods with the desired one.
 func (p *pool) readTakenUp(pic *picture, object *regions.ObjectState) {
 	p.template = podTemplate(object.After)
 	if p.comesBackAsBefore() {
@@ -183,9 +180,9 @@ func (p *pool) readTakenUp(pic *picture, object *regions.ObjectState) {
 	case was.template == nil:
 	case was.revision != "":
 		p.templateChanged = p.template != nil && !equalValues(was.template, plainTemplate(p.template))
-	default: // neither has the defaults that the API server fills in
+	default: // neither template has the API server's defaults
 		p.templateChanged = !equalValues(was.template, podTemplate(p.site.desiredSet(p.name)))
-		if name := revisionOf(p.live.Revisions, p.template); !p.templateChanged && name != "" { // the pods may run another one
+		if name := revisionOf(p.live.Revisions, p.template); !p.templateChanged && name != "" { // the pods may run another revision
 			p.live.CurrentRevision, p.live.UpdateRevision, p.target = name, name, name
 		}
 	}
@@ -194,7 +191,7 @@ func (p *pool) readTakenUp(pic *picture, object *regions.ObjectState) {
 	}
 }
 
-// refuseTakeUp refuses if a StatefulSet is gone and the new one could not take up its pods. It notes the pods that it can take up.
+// refuseTakeUp refuses orphaned pods that a new StatefulSet could not adopt, and notes those that it will adopt.
 func refuseTakeUp(_ *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		pods := s.state.Adrift(p.name)
@@ -218,8 +215,7 @@ func refuseTakeUp(_ *picture, d *draft, s *site) {
 	refuseOwned(d, s)
 }
 
-// labelsBack returns the commands that put missing labels back, so that a StatefulSet can select the pods again. It is empty if
-// no label is missing.
+// labelsBack returns the commands that restore missing selector labels, or "" if none is missing.
 func labelsBack(s *site, pods []regions.PodState, set map[string]any) string {
 	var out []string
 	for _, pod := range pods {
@@ -244,8 +240,7 @@ func labelCommand(c regions.Cluster, id regions.ReplicaID, labels []string) stri
 		strings.Join(labels, " "))
 }
 
-// refuseOwned refuses if a pod belongs to somebody else although the StatefulSet of that name exists, and notes pods that have
-// lost labels.
+// refuseOwned refuses if a pod of an existing StatefulSet has a different owner, and notes pods with missing labels.
 func refuseOwned(d *draft, s *site) {
 	for _, pod := range s.state.Pods {
 		switch {
@@ -262,7 +257,6 @@ func refuseOwned(d *draft, s *site) {
 	}
 }
 
-// letGo says that a pod lost a label, and how to put it back.
 func letGo(c regions.Cluster, pod regions.PodState) string {
 	return fmt.Sprintf("pod %s is running, but is missing label %s, which its StatefulSet and Service select on. To restore the label: "+
 		"%s", pod.ID, strings.Join(pod.Loose.Lacks, ", "), labelCommand(c, pod.ID, pod.Loose.Lacks))

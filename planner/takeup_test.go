@@ -34,8 +34,7 @@ func setOf(template map[string]any) map[string]any {
 	}}
 }
 
-// The template for a StatefulSet around existing pods is the revision that the lowest of them names, else the one of the
-// recorded topology, else the new one.
+// The StatefulSet uses the revision of the lowest orphaned pod, falling back to the recorded topology and then the new template.
 func TestTemplateAroundPods(t *testing.T) {
 	t.Parallel()
 	revisions := []regions.Revision{{Name: "db-a", Template: templateWith("a")}, {Name: "db-b", Template: templateWith("b")}}
@@ -63,7 +62,7 @@ func TestTemplateAroundPods(t *testing.T) {
 	}
 }
 
-// Pods that a StatefulSet would not select, or that belong to others, are not taken up: the plan is refused and names each.
+// A pod cannot be adopted if it has another owner, does not match the selector, or mounts other PVCs.
 func TestUnfitPods(t *testing.T) {
 	t.Parallel()
 	changes := map[string]func(*regions.LoosePod){
@@ -79,7 +78,6 @@ func TestUnfitPods(t *testing.T) {
 	}
 }
 
-// Replicas that run without their StatefulSet count as present: the plan creates the StatefulSet again around them, and takes none down.
 func TestPlanAroundPods(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
@@ -113,7 +111,6 @@ func TestPlanAroundPods(t *testing.T) {
 	assert.Assert(t, slices.ContainsFunc(refused.Refusals, func(r planner.Refusal) bool { return r.Code == "unfit-pods" }))
 }
 
-// A pod that lost a label is refused, with the command that puts it back.
 func TestLabelsBack(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")

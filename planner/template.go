@@ -13,9 +13,8 @@ func podTemplate(set map[string]any) map[string]any {
 	return template
 }
 
-// revisionOf finds the revision that already has the template. The controller reuses an equal revision, the newest if there are
-// several, instead of creating another one (getStatefulSetRevisions in stateful_set_control.go). So going back to an earlier
-// template restarts only the pods that had left it.
+// revisionOf finds the newest revision with an equal template, which the controller reuses (getStatefulSetRevisions in
+// stateful_set_control.go). A rollback therefore restarts only the pods on another revision.
 func revisionOf(revisions []regions.Revision, template map[string]any) string {
 	name, number := "", int64(-1)
 	template = regions.CanonicalQuantities(plainTemplate(template))
@@ -27,7 +26,7 @@ func revisionOf(revisions []regions.Revision, template map[string]any) string {
 	return name
 }
 
-// plainTemplate removes what a ControllerRevision adds to a template ($patch), and the creation time, which is always empty.
+// plainTemplate removes the $patch key that a ControllerRevision adds, and the always-null creationTimestamp.
 func plainTemplate(template map[string]any) map[string]any {
 	out := map[string]any{}
 	for k, v := range template {
@@ -52,8 +51,7 @@ func withoutNulls(m map[string]any) map[string]any {
 	return out
 }
 
-// templateReason says in a few words how two pod templates differ. If the image is one of the differences, it names only that,
-// since most updates are about the image.
+// templateReason summarises a template diff. If the image changes it names only that, because most updates are about the image.
 func templateReason(fields []FieldChange) string {
 	for _, f := range fields {
 		if strings.HasSuffix(f.Path, ".image") {
@@ -71,7 +69,7 @@ func templateReason(fields []FieldChange) string {
 	return fmt.Sprintf("%s and %d more fields change", regions.InLine(fields[0].Path), len(fields)-1)
 }
 
-// imageReason shows the versions by their tags, and whole images if the repositories differ.
+// imageReason shows only the tags, unless the repositories differ.
 func imageReason(before, after any) string {
 	old, _ := before.(string)
 	wanted, _ := after.(string)
@@ -82,7 +80,6 @@ func imageReason(before, after any) string {
 	return fmt.Sprintf("image %s → %s", old, wanted)
 }
 
-// repository returns an image without its tag or digest.
 func repository(image string) string {
 	if i := strings.LastIndexAny(image, ":@"); i >= 0 && !strings.Contains(image[i:], "/") {
 		image = strings.TrimSuffix(image[:i], "@sha256")
@@ -90,7 +87,7 @@ func repository(image string) string {
 	return image
 }
 
-// imageTag returns the part of an image by which a reader can tell versions apart.
+// imageTag returns an image's tag or digest, or the whole image if it has neither.
 func imageTag(image any) string {
 	text, _ := image.(string)
 	if i := strings.LastIndexAny(text, ":@"); i >= 0 && !strings.Contains(text[i:], "/") {
@@ -112,8 +109,8 @@ func ImageIn(template map[string]any, container string) string {
 	return ""
 }
 
-// OtherVersion reports whether two images are different versions, as far as their tags tell. Only the tags count, since an
-// admission controller may write mirrors and digests into a pod.
+// OtherVersion compares only the tags, because an admission controller may rewrite a pod's image to a mirror. It is false if either image
+// has a digest.
 func OtherVersion(a, b string) bool {
 	if a == "" || b == "" || strings.Contains(a, "@") || strings.Contains(b, "@") {
 		return false

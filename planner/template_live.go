@@ -2,8 +2,8 @@ package planner
 
 import "slices"
 
-// OtherTemplates returns the StatefulSets that do not exist, or whose pod template differs from what the topology leads to,
-// each with its cluster, sorted. Clusters that did not answer are left out.
+// OtherTemplates returns the StatefulSets, as sorted <cluster>/<name>, that are missing or whose pod template differs from the desired
+// one. It skips unavailable clusters.
 func OtherTemplates(in Input) []string {
 	var out []string
 	for _, p := range newPicture(in).pools() {

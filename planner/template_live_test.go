@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// A run returns by itself only to the pod templates that the StatefulSets had before it began.
+// An automatic rollback returns only to the pod templates that the StatefulSets had before the run.
 func TestOtherTemplates(t *testing.T) {
 	t.Parallel()
 	w := installed(t, deployment(t, "cockroachdb", three, promised))

@@ -9,17 +9,17 @@ import (
 // Effect is what a step does to replicas.
 type Effect string
 
-// The effects; empty: none.
+// The effects. The empty value means none.
 const (
-	Looks    Effect = "looks"    // checks them, and changes none
-	Adds     Effect = "adds"     // starts some
-	Restarts Effect = "restarts" // takes some down that come back
-	Ends     Effect = "ends"     // ends some that stay away
-	Regroups Effect = "regroups" // changes which of them are members of the database, and starts or ends none
+	Looks    Effect = "looks"    // checks replicas without changing them
+	Adds     Effect = "adds"     // starts replicas
+	Restarts Effect = "restarts" // takes replicas down temporarily
+	Ends     Effect = "ends"     // stops replicas, which stay stopped
+	Regroups Effect = "regroups" // changes database membership without starting or stopping pods
 )
 
-// Traits are what is true of every step of a kind. Code that needs to know something about a step asks for its traits instead
-// of comparing kinds, so a new kind is one row in kinds.go and one in planner/rollout/steps.go.
+// Traits are the properties of a step kind. Code checks traits instead of comparing kinds, so a new kind needs only one row in
+// step_kinds.go and one step handler in planner/rollout.
 type Traits struct {
 	Kind Kind
 	Hook string // which hook, for KindHook
@@ -28,69 +28,69 @@ type Traits struct {
 	needs []need
 
 	Replicas Effect
-	// Counts: the number of members changes, so the step says what may fail after it.
+	// Counts is set if the number of members changes, so that the step reports the fault tolerance afterwards.
 	Counts bool
-	// Removes: the replicas that it names leave for good, and nothing waits for them.
+	// Removes is set if the target replicas are removed permanently, so that nothing waits for them.
 	Removes bool
-	// Serves: the step only supports others that change replicas, and is pointless without them.
+	// Serves is set if the step only supports steps that change replicas, and is dropped without them.
 	Serves bool
-	// Gate: it checks the database's own health.
+	// Gate is set for a database health check.
 	Gate bool
-	// Soaks: it only waits for its duration.
+	// Soaks is set if the step only waits for its duration.
 	Soaks bool
-	// Calm: it takes replicas away on purpose, and begins only while all is well.
+	// Calm is set if the step takes replicas down on purpose, and requires a fully healthy deployment.
 	Calm bool
-	// Renews: the replicas that it takes down come back with the newest template.
+	// Renews is set if the disrupted replicas restart with the latest template.
 	Renews bool
-	// AsTheyWere: they come back with the template that they had, whatever the newest one is.
+	// AsTheyWere is set if they restart with their current template.
 	AsTheyWere bool
-	// Named: a person named the replicas that it takes down. One that is not ready may hang, and is not waited for.
+	// Named is set if the user named the disrupted replicas. An unready one may be hung, so the step does not wait for it.
 	Named bool
-	// Completes: after it, everything is done that the command was given for, even if a cluster is silent.
+	// Completes is set if the step completes its command, even while a cluster is unreachable.
 	Completes bool
-	// BringsBack: after it, replicas that were taken away on purpose come back.
+	// BringsBack is set if the step lets replicas return that were taken down on purpose.
 	BringsBack bool
-	// Whole: after it, the replicas that it names are up again.
+	// Whole is set if the target replicas are ready after the step.
 	Whole bool
-	// Backup: it may run only with the backup that rollout.requireBackup asks for.
+	// Backup is set if rollout.requireBackup applies to the step.
 	Backup bool
-	// Initialises: it initialises the database.
+	// Initialises is set if the step initialises the database.
 	Initialises bool
-	// Erases: it deletes data.
+	// Erases is set if the step deletes data.
 	Erases bool
-	// Destroys: it deletes a StatefulSet or a volume for good.
+	// Destroys is set if the step permanently deletes a StatefulSet or a volume.
 	Destroys bool
-	// DeletesObjects: it deletes the objects that its payload names.
+	// DeletesObjects is set if the step deletes the objects in its payload.
 	DeletesObjects bool
-	// KeepsDisks: it gives volumes other claims, unless its payload says LeaveClaims.
+	// KeepsDisks is set if the step moves PVs to retained PVCs, unless Payload.LeaveClaims is set.
 	KeepsDisks bool
-	// Resizes: it changes the size of a volume, or may delete a StatefulSet around its pods: that takes the rights of mode resize.
+	// Resizes is set if the step resizes a volume or may recreate a StatefulSet, which needs RBAC mode resize.
 	Resizes bool
-	// Orphans: its StatefulSet may be gone for a while, and its pods run on.
+	// Orphans is set if the step temporarily deletes a StatefulSet while its pods keep running.
 	Orphans bool
-	// First: it runs before the run has its lock, since the lock needs a namespace.
+	// First is set if the step runs before the lock is acquired, because the Lease needs a namespace.
 	First bool
-	// Overlay: it applies objects of the overlay, and records which.
+	// Overlay is set if the step applies overlay objects and records them in the inventory.
 	Overlay bool
-	// Everywhere: it changes all clusters, although it names only one.
+	// Everywhere is set if the step changes all clusters, even if it names only one.
 	Everywhere bool
-	// Rights is the mode of `quorate rbac` that grants the rights it needs beyond those of an apply.
+	// Rights is the `quorate rbac` mode that grants the permissions needed beyond those of an apply.
 	Rights string
 
-	// News is what a run with such a step sets out to change (WhatChanges); empty: the step only serves that.
+	// News is the change that the step represents in the run history (see IntendedChanges). It is empty for supporting steps.
 	News regions.ChangeKind
 
-	// Final says why it cannot be undone. It is empty if it can, or if there is nothing to undo.
+	// Final is the reason why the step cannot be undone, if any.
 	Final string
-	// Undo is the command that takes it back (undo.go). It is empty if there is nothing to undo.
+	// Undo is the command that undoes the step (plan_undo.go), if any.
 	Undo string
-	// settings returns what it changes in the database itself; nil: nothing.
+	// settings returns the database settings that the step changes. It may be nil.
 	settings func(*picture, Payload) []SettingChange
-	// Open says what keeps it, or the steps after it, busy for a time that nobody knows.
+	// Open names work of unknown duration in this step or the following ones.
 	Open string
-	// Beside is its name in the line of the step that it belongs to, when a plan is shown.
+	// Beside is the step's label when a printed plan shows it on the line of the step that it belongs to.
 	Beside string
-	// End is the verb for how it ends replicas; it follows "3 to" in a sentence.
+	// End is the verb for how the step stops replicas. It follows "3 to" in the summary line.
 	End string
 }
 
@@ -103,7 +103,7 @@ func Kinds() []Kind {
 	return slices.Compact(out)
 }
 
-// AllTraits returns all rows of the table.
+// AllTraits returns all rows of the traits table.
 func AllTraits() []Traits { return slices.Clone(kinds[:]) }
 
 // Traits returns the traits of the step's kind; for an unknown kind all are unset.
@@ -119,8 +119,7 @@ func (s Step) Traits() Traits {
 // Disruptive reports whether the step takes a replica down.
 func (s Step) Disruptive() bool { return len(s.Disrupts) > 0 }
 
-// ChangesReplicas reports whether the step starts replicas, takes some down that come back, or changes who is a member. The database has
-// to be checked after it.
+// ChangesReplicas reports whether the step starts or restarts replicas, or changes membership. A health check must follow it.
 func (s Step) ChangesReplicas() bool {
 	effect := s.Traits().Replicas
 	return s.Disruptive() || effect == Adds || effect == Restarts || effect == Regroups

@@ -10,21 +10,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Undo says how to take back what a plan does.
+// Undo describes how to revert a plan.
 type Undo struct {
-	// Command does it. It is empty if nothing does, or if nothing has to.
+	// Command reverts the plan. It is empty if that is impossible or unnecessary.
 	Command string `json:"command,omitempty"`
-	// Within is how long that works, as the topology says, such as 72h; empty: as long as nothing else changes.
+	// Within is the rollback window from the topology, such as 72h. If it is empty, the command works until something else changes.
 	Within string `json:"within,omitempty"`
-	// First is what people have to do before the command.
+	// First is what the user must do before running the command.
 	First string `json:"first,omitempty"`
-	// Final has what nothing takes back, and why.
+	// Final lists the irreversible effects, with their reasons.
 	Final []string `json:"final,omitempty"`
 }
 
-// The commands that take steps back. {names} stands for the regions or clusters of these steps.
+// The commands that revert steps. {names} stands for the regions or clusters of those steps.
 const (
-	undoInstall  = "quorate destroy --delete-data {names}" // of the deployment
+	undoInstall  = "quorate destroy --delete-data {names}" // {names} is the deployment
 	undoReturn   = "quorate destroy"
 	undoRestore  = "quorate region evacuate {names}"
 	undoEvacuate = "quorate region restore {names}"
@@ -36,10 +36,10 @@ const (
 	undoChange   = "quorate apply" + formerValues
 )
 
-// formerValues marks a command that works only after the topology was put back by hand.
+// formerValues marks a command that works only after the user has reverted the topology.
 const formerValues = " #"
 
-// undoings returns the commands, and before the others those that take back what the others do.
+// undoings lists first the commands that also revert the effects of later ones.
 func undoings() []string {
 	return []string{undoRestore, undoEvacuate, undoUpdate, undoRelease, undoHold, undoTakeOver, undoDestroy, undoChange}
 }
@@ -66,7 +66,7 @@ func (pic *picture) undoInstructions(p *Plan) Undo {
 	_, returns := names[undoRestore]
 	switch {
 	case leaves && returns, p.Has(func(t Traits) bool { return t.BringsBack && t.Whole }):
-		return Undo{} // a drill brings back what it takes away
+		return Undo{} // a drill reverts itself
 	case !p.Destroys && (!p.Promise.InForce || pic.nowhere()):
 		return pic.undoInstallation(p)
 	}
@@ -78,13 +78,11 @@ func (pic *picture) undoInstructions(p *Plan) Undo {
 	return Undo{}
 }
 
-// nowhere reports whether no cluster has any StatefulSet of the deployment.
 func (pic *picture) nowhere() bool {
 	return !slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.live != nil })
 }
 
-// undoInstallation returns how to take back what starts a database. The data may go with it only where there was none before:
-// no disk, and no cluster that has not answered.
+// undoInstallation suggests deleting the data only if there was certainly none before: no PVC and no unavailable cluster.
 func (pic *picture) undoInstallation(p *Plan) Undo {
 	disks := slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool { return len(s.Claims) > 0 })
 	if p.Promise.InForce || disks || pic.incomplete() {
@@ -93,7 +91,7 @@ func (pic *picture) undoInstallation(p *Plan) Undo {
 	return Undo{Command: fill(undoInstall, []string{p.Deployment})}
 }
 
-// place returns what a step puts into the command that takes it back.
+// place returns the step's value for {names} in the command.
 func (s Step) place(command string) string {
 	if strings.HasPrefix(command, "quorate region ") {
 		return s.Region
@@ -107,13 +105,13 @@ func fill(command string, names []string) string {
 	return strings.ReplaceAll(command, "{names}", strings.Join(slices.Compact(names), " "))
 }
 
-// undoBy returns the command together with what it depends on. A rollback needs a run on record that ended well with other
-// pod templates or numbers of replicas.
+// undoBy returns the command with its preconditions. A rollback needs a recorded successful run with different pod templates or replica
+// counts.
 func (pic *picture) undoBy(p *Plan, command string) Undo {
 	const putBack = "restore the previous values in the topology"
 	if change, byHand := strings.CutSuffix(command, formerValues); byHand {
 		if len(p.Objects) > 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return !pic.remade(p, o) }) {
-			return Undo{} // somebody else had changed something
+			return Undo{} // the plan only recreates objects that were deleted outside quorate
 		}
 		return Undo{Command: change, First: putBack}
 	}
@@ -152,7 +150,7 @@ func (pic *picture) irreversibleUpgradeReason() string {
 	return ""
 }
 
-// remade reports whether an object was there before, and somebody deleted it, perhaps with the record of its cluster.
+// remade reports whether the object existed before and was deleted, possibly with its cluster's state ConfigMap.
 func (pic *picture) remade(p *Plan, o ObjectChange) bool {
 	return o.Action == ActionCreate && (slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return s.Cluster == o.Cluster && s.Payload.Missing
@@ -161,7 +159,7 @@ func (pic *picture) remade(p *Plan, o ObjectChange) bool {
 	}))
 }
 
-// grows reports whether a step adds replicas that the database has never had, instead of starting the first ones or bringing some back.
+// grows reports whether a step adds new members, as opposed to installing or recovering replicas.
 func (p Payload) grows() bool { return p.Condition == ConditionReady && !p.Missing && !p.Together }
 
 func (s Step) grows() bool { return s.Traits().Replicas == Adds && s.Traits().Undo == undoUpdate }

@@ -6,11 +6,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// update brings the replicas to the desired template, one at a time over all clusters: the canary first, with a check of the
-// database's own health and a soak after each.
+// update rolls out the desired template one replica at a time across all clusters, the canary first, with a health check and a soak after
+// each.
 func update(pic *picture, d *draft) {
 	due := pic.outdatedReplicas()
-	position := due.updatedByRepair() // a replica whose update is put off is no canary
+	position := due.updatedByRepair() // a deferred replica does not count as a canary
 	for i, r := range due.update {
 		step := updateStep(r, updateReason(r))
 		if position < pic.Topology.Spec.Rollout.Canary.Replicas {
@@ -26,14 +26,13 @@ func update(pic *picture, d *draft) {
 		soak(d, step.ID, pic.soakDuration(position))
 		position++
 		if !slices.ContainsFunc(due.update[i+1:], func(o replica) bool { return o.pool == r.pool }) {
-			holdPool(pic, d, r.pool) // at once: the other clusters may take hours
+			holdPool(pic, d, r.pool) // now, because the other clusters may take hours
 		}
 	}
 }
 
-// updates adds the step that updates a replica of a pool, and reports whether it did: the step may have to be put off. Since a
-// controller updates from the highest number down, the replicas below it then wait too, and the partition stays between the
-// updated replicas and the others.
+// updates adds the step that updates a replica, and returns false if the step is deferred. The controller updates from the highest
+// ordinal down, so all lower ordinals are then deferred too, and the partition stays where it is.
 func updates(d *draft, p *pool, step Step) bool {
 	step = d.exposed(step)
 	switch {
@@ -49,7 +48,7 @@ func updates(d *draft, p *pool, step Step) bool {
 	return true
 }
 
-// updateStep lets exactly one replica follow the desired template: all replicas of its pool with higher ordinals do so already.
+// updateStep lowers the partition to update exactly one replica. All higher ordinals in its pool are already updated.
 func updateStep(r replica, why string) Step {
 	id, ordinal, partition := r.id(), r.ordinal, r.ordinal
 	return Step{
@@ -64,7 +63,7 @@ func updateStep(r replica, why string) Step {
 
 func updateID(id regions.ReplicaID) string { return id.Cluster + "/partition/" + id.Pod() }
 
-// updateReason says how the replica's own template differs from the desired one.
+// updateReason describes how the replica's template differs from the desired one.
 func updateReason(r replica) string {
 	pod := r.pool.pod(r.ordinal)
 	for _, revision := range r.pool.live.Revisions {

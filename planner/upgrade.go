@@ -14,9 +14,8 @@ import (
 // upgrade is a change of the database's image that at least one replica needs.
 type upgrade struct{ from, to string }
 
-// checkUpgrade refuses an update that skips a version that the database has to run in between: its first replica would not
-// start, or not understand the data of the others. It also notes, once, what the profile says about going to a higher minor
-// version.
+// checkUpgrade refuses an update that skips a required intermediate version, because its first replica would not start or could not read
+// the others' data. It also adds the profile's note on minor upgrades, once.
 func checkUpgrade(pic *picture, d *draft) {
 	rules, told := pic.Profile.Upgrade, false
 	title := cmp.Or(pic.Profile.Running.Title, pic.Profile.Name)
@@ -42,7 +41,6 @@ func checkUpgrade(pic *picture, d *draft) {
 	}
 }
 
-// releaseOf names the releases that will do as a stop on the way.
 func releaseOf(stop string) string {
 	if minor := semver.MajorMinor(stop); minor != stop {
 		return fmt.Sprintf("the latest %s release (%s or later)", minor, stop)
@@ -66,7 +64,7 @@ func (pic *picture) imageChanges() []upgrade {
 	return out
 }
 
-// runs returns the pod template that a replica runs, or would run if it came back. It returns nil if that revision is gone.
+// runs returns the pod template that a replica runs, or would be recreated from. It returns nil if that revision is gone.
 func (p *pool) runs(ordinal int) map[string]any {
 	name := p.live.CurrentRevision
 	if pod := p.pod(ordinal); pod != nil && !pod.Terminating {
@@ -80,14 +78,13 @@ func (p *pool) runs(ordinal int) map[string]any {
 	return nil
 }
 
-// DatabaseImage returns the image of the database's container in a pod template. That is the container that the topology or the
-// profile names, or the first one if there is none of that name, as in regions.PodState.
+// DatabaseImage returns the image of the database container in a pod template: the container that the topology or the profile names, or
+// else the first one, as in [regions.PodState].
 func DatabaseImage(template map[string]any, t *regions.Topology, p kustomize.Profile) string {
 	image, _ := databaseContainer(template, t, p)["image"].(string)
 	return image
 }
 
-// databaseContainer returns that container; nil if the template has none.
 func databaseContainer(template map[string]any, t *regions.Topology, p kustomize.Profile) map[string]any {
 	spec, _ := template["spec"].(map[string]any)
 	containers, _ := spec["containers"].([]any)

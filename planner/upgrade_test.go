@@ -11,13 +11,12 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// An update that skips a version is refused, with the version to run first. What the replicas run decides, even after an update
-// that stopped halfway.
+// The refusal names the intermediate version. The running images decide, even after an interrupted update.
 func TestSkippedVersions(t *testing.T) {
 	var said strings.Builder
 	for _, test := range []struct {
 		name, template, to string
-		pods               [3]string // what each member runs
+		pods               [3]string // the image of each member
 		refused            bool
 	}{
 		{"to the next minor version", "v3.6.16", "v3.7.3", [3]string{"v3.6.16", "v3.6.16", "v3.6.16"}, false},
@@ -45,7 +44,6 @@ func TestSkippedVersions(t *testing.T) {
 	golden.Assert(t, said.String(), "refusals-skipped-version.golden")
 }
 
-// An etcd goes back to the former minor version only as long as its data has that version.
 func TestEtcdGoesBackWithItsData(t *testing.T) {
 	t.Parallel()
 	for printed, want := range map[string][]string{`{"storageVersion":"3.7.0"}`: {"finalized"}, `{"storageVersion":"3.6.0"}`: nil} {

@@ -2,7 +2,7 @@ package planner
 
 import "time"
 
-// checkHealth adds a check of the database's own health after a step, if the profile knows one.
+// checkHealth adds a database health check after a step, if the profile has one.
 func checkHealth(pic *picture, d *draft, after string) {
 	if pic.Profile.Hooks.Gate == nil {
 		return
@@ -30,7 +30,7 @@ func (pic *picture) hasHealthCheckOrSoak() bool {
 	return pic.Profile.Hooks.Gate != nil || pic.Topology.Spec.Rollout.SoakDuration() > 0
 }
 
-// soak adds a pause after a step, in which all replicas have to stay ready.
+// soak adds a pause after a step, during which all replicas must stay ready.
 func soak(d *draft, after string, duration time.Duration) {
 	if duration <= 0 {
 		return

@@ -6,14 +6,14 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// ruling says what is known about an update from one version to another. Its zero value allows it.
+// ruling is the result of checking an upgrade path. Its zero value allows the upgrade.
 type ruling struct {
-	first   string // the version to run in between, from kustomize.UpgradePath
-	unknown bool   // the rules do not cover both versions, and name none between them
+	first   string // the version that must run first, from [kustomize.UpgradePath]
+	unknown bool   // the rules do not cover both versions, and name no intermediate one
 }
 
-// judgeUpdate says whether a database may go from one version straight to another. It does not judge going back: that depends
-// on how far the update came, not on the versions.
+// judgeUpdate checks whether a database may be upgraded directly between two versions. It allows any downgrade, whose safety depends on
+// the update's progress and not on the versions.
 func judgeUpdate(rules *kustomize.UpgradePath, from, to string) ruling {
 	switch {
 	case rules == nil:
@@ -38,8 +38,8 @@ func covers(rules *kustomize.UpgradePath, version string) bool {
 	return semver.Compare(minor, semver.MajorMinor(rules.Stops[0])) >= 0 && semver.Compare(minor, rules.KnownTo) <= 0
 }
 
-// isBefore reports whether a version is older than a stop. A version without a patch number, such as v3.6, may be any release
-// of that minor version, so it counts as new enough.
+// isBefore reports whether a version is older than stop. A version without a patch number, such as v3.6, may be any release of that minor
+// version, so it counts as new enough.
 func isBefore(version, stop string) bool {
 	if version == semver.MajorMinor(stop) {
 		return false

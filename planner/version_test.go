@@ -11,7 +11,7 @@ func TestJudgeUpdate(t *testing.T) {
 	const unknown = "unknown"
 	for _, test := range []struct {
 		database, from string
-		to             map[string]string // by version: the one to run first; empty if the update is allowed
+		to             map[string]string // target → required intermediate version; empty: allowed
 	}{
 		{"cockroachdb", "v22.2.3", map[string]string{"v23.1.0": "", "v23.2.1": "v23.1", "v24.1.0": "v23.1"}},
 		{"cockroachdb", "v23.2.9", map[string]string{"v23.2.10": "", "v24.1.0": "", "v24.2.0": "v24.1", "v24.3.0": "v24.1"}},
@@ -39,7 +39,7 @@ func TestJudgeUpdate(t *testing.T) {
 		{"etcd", "v3.5.26", map[string]string{"v3.6.0": "", "v3.7.0": "v3.6.11"}},
 		{"etcd", "v3.6.10", map[string]string{"v3.6.16": "", "v3.7.0": "v3.6.11"}},
 		{"etcd", "v3.6.11", map[string]string{"v3.7.0": "", "v3.7.0-rc.0": "", "v3.8.0": "v3.7", "v3.9.0": "v3.7"}},
-		{"etcd", "v3.6", map[string]string{"v3.7.0": "", "v3.8.0": "v3.7"}}, // some release of v3.6
+		{"etcd", "v3.6", map[string]string{"v3.7.0": "", "v3.8.0": "v3.7"}}, // any patch release of v3.6
 		{"etcd", "v3.7.3", map[string]string{"v3.8.0": "", "v3.6.16": "", "v3.4.0": ""}},
 		{"etcd", "", map[string]string{"v3.7.0": unknown}},
 		{"etcd", "v3.7.0", map[string]string{"": unknown}},
@@ -58,7 +58,7 @@ func TestJudgeUpdate(t *testing.T) {
 	}
 }
 
-// The database's container is the one that the topology names, or else the one of the profile: others may have given it any name.
+// spec.container takes precedence over the profile's container, because user manifests may use any name.
 func TestDatabaseImage(t *testing.T) {
 	template := map[string]any{"spec": map[string]any{"containers": []any{
 		map[string]any{"name": "proxy", "image": "proxy:1"},

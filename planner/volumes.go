@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// StorageAsks returns the clusters that have to be asked before their volumes change (Input.Offers), each with the claims that would be
-// given another size. It is empty where all volumes are as the topology says.
+// StorageAsks returns the clusters whose storage must be checked before their volumes change (Input.Offers), each with the PVCs to
+// resize. It is empty if all volumes match the topology.
 func StorageAsks(in Input) map[string][]regions.Volume {
 	out := map[string][]regions.Volume{}
 	for _, s := range newPicture(in).sites {
@@ -26,12 +26,10 @@ func StorageAsks(in Input) map[string][]regions.Volume {
 	return out
 }
 
-// wantedVolumes returns the volume templates of the topology.
 func (p *pool) wantedVolumes() []regions.VolumeTemplate {
 	return regions.VolumesOf(p.site.desiredSet(p.name))
 }
 
-// liveVolumes returns those of the StatefulSet; none if it is gone.
 func (p *pool) liveVolumes() []regions.VolumeTemplate {
 	if p.live == nil {
 		return nil
@@ -39,25 +37,23 @@ func (p *pool) liveVolumes() []regions.VolumeTemplate {
 	return p.live.Volumes
 }
 
-// otherVolumes reports whether the StatefulSet exists, and makes volumes of another size or class than the topology says.
 func (p *pool) otherVolumes() bool {
 	set := FindSet(p.site.state, p.name)
 	return set != nil && OtherVolumes(*set, p.site.desiredSet(p.name))
 }
 
-// OtherVolumes reports whether a StatefulSet makes volumes of another size or class than the desired object.
+// OtherVolumes reports whether a StatefulSet's volumeClaimTemplates differ from the desired object in size or StorageClass.
 func OtherVolumes(set regions.StatefulSetState, desired map[string]any) bool {
 	return !regions.SameVolumes(regions.VolumesOf(regions.WithVolumes(desired, set.Volumes)), regions.VolumesOf(desired))
 }
 
 func (s *site) otherVolumes() bool { return slices.ContainsFunc(s.pools, (*pool).otherVolumes) }
 
-// makesOtherVolumes is otherVolumes for the pool of that name.
 func (s *site) makesOtherVolumes(name string) bool {
 	return slices.ContainsFunc(s.pools, func(p *pool) bool { return p.name == name && p.otherVolumes() })
 }
 
-// volumes returns those of the replicas that stay that differ from the topology in one of these ways.
+// volumes returns the remaining replicas' volumes that differ from the topology in one of the given ways.
 func (s *site) volumes(ways ...regions.Fit) []regions.Volume {
 	var out []regions.Volume
 	for _, p := range s.pools {
@@ -66,12 +62,10 @@ func (s *site) volumes(ways ...regions.Fit) []regions.Volume {
 	return slices.DeleteFunc(out, func(v regions.Volume) bool { return !slices.Contains(ways, v.Fit()) })
 }
 
-// misfits returns those that differ in any way.
 func (s *site) misfits() []regions.Volume {
 	return s.volumes(regions.TooSmall, regions.TooLarge, regions.OtherClass)
 }
 
-// newVolumes returns the volumes of the replicas that the topology adds.
 func (s *site) newVolumes() []regions.VolumeTemplate {
 	var out []regions.VolumeTemplate
 	for _, p := range s.pools {
@@ -82,7 +76,7 @@ func (s *site) newVolumes() []regions.VolumeTemplate {
 	return out
 }
 
-// keepVolumes has a site want the volume templates that it has: a rollback is about pods, and no volume shrinks.
+// keepVolumes makes the live volumeClaimTemplates the desired ones. A rollback affects only pods, and volumes cannot shrink.
 func (s *site) keepVolumes() {
 	s.desired, s.objects = slices.Clone(s.desired), slices.Clone(s.objects)
 	for _, set := range s.state.StatefulSets {
@@ -97,9 +91,9 @@ func (s *site) keepVolumes() {
 	}
 }
 
-// noteVolumes says which volumes are not as the topology says after this plan, and what to do about them.
+// noteVolumes notes the volumes that still differ from the topology after this plan.
 func noteVolumes(pic *picture, d *draft) {
-	larger := map[string][]string{} // clusters by the largest size in them
+	larger := map[string][]string{} // clusters by their largest volume size
 	for _, s := range pic.sites {
 		switch left := s.misfits(); {
 		case len(left) == 0:
@@ -122,7 +116,7 @@ func noteVolumes(pic *picture, d *draft) {
 	}
 }
 
-// noteMisfits is for a cluster whose StatefulSets have the templates of the topology.
+// noteMisfits handles a cluster whose StatefulSets already have the desired volumeClaimTemplates.
 func noteMisfits(pic *picture, d *draft, s *site) {
 	if class := s.volumes(regions.OtherClass); len(class) > 0 {
 		d.note(fmt.Sprintf("%s: %s not in StorageClass %s yet; to migrate: quorate replace --all", s.name, claimsAre(class),
@@ -141,13 +135,12 @@ func noteDenied(pic *picture, d *draft, s *site) {
 	}
 }
 
-// noteKeptVolumes says that a rollback leaves the volumes as they are. It looks at the PVCs too, since an interrupted expansion has
-// changed only those.
+// noteKeptVolumes also checks the PVCs, because an interrupted expansion has changed only those.
 func noteKeptVolumes(pic *picture, d *draft) {
 	if !pic.GoesBack {
 		return
 	}
-	clusters := map[string][]string{} // by what stays in them
+	clusters := map[string][]string{} // by the sizes that remain
 	var others []string
 	for _, s := range pic.sites {
 		if large := pic.volumesLargerThanRollbackTarget(s); len(large) > 0 {
@@ -168,7 +161,7 @@ func noteKeptVolumes(pic *picture, d *draft) {
 }
 
 func (pic *picture) volumesLargerThanRollbackTarget(s *site) []regions.Volume {
-	earlier := site{desired: pic.Desired[s.name]} // keepVolumes has changed the site's own
+	earlier := site{desired: pic.Desired[s.name]} // keepLivePVCTemplates has changed s.desired
 	var out []regions.Volume
 	for _, p := range s.pools {
 		out = append(out, regions.VolumesIn(s.state, p.name, p.want, regions.VolumesOf(earlier.desiredSet(p.name)))...)

@@ -16,14 +16,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// store is a crew of one replica a cluster whose StatefulSets and claims have sizes and classes.
+// store is a memberFixture with one replica per cluster, whose PVC templates and PVCs have a size and a StorageClass.
 type store struct {
 	*crew
 	want, live regions.VolumeTemplate
-	claims     map[string]regions.ClaimState // by cluster, where it differs from the live template
+	claims     map[string]regions.ClaimState // by cluster, if different from the live template
 	offer      regions.StorageOffer          // of use1
 	set        func(*regions.StatefulSetState)
-	all        bool // the command is replace --all
+	all        bool // plan replace --all
 }
 
 const oneEach = "us: use1*1; west: usw1*1; eu: euw1*1"
@@ -74,7 +74,7 @@ func has(size, class string) regions.ClaimState {
 	return regions.ClaimState{Size: size, Capacity: size, Class: class}
 }
 
-// asks returns a claim of 10Gi that asks for more, and has been at a stage for a while.
+// asks returns a 10Gi PVC that requests size and has been in a resize stage for age.
 func asks(size string, stage regions.ResizeStage, lasts time.Duration) regions.ClaimState {
 	return regions.ClaimState{
 		Size: size, Capacity: "10Gi", Class: "ssd", Resize: regions.Resize{Stage: stage, Since: time.Unix(3600, 0).Add(-lasts)},
@@ -92,7 +92,7 @@ func (s *store) plan() *planner.Plan {
 	return planner.Build(s.in())
 }
 
-// moving has the StatefulSets make volumes of another class, for replace --all.
+// moving sets up replace --all, with PVC templates that have another StorageClass than the PVCs.
 func (s *store) moving() {
 	s.everywhere(has("10Gi", "ssd"))
 	s.want.Class, s.live.Class, s.all = "nvme", "nvme", true
@@ -100,7 +100,6 @@ func (s *store) moving() {
 
 func restartToGrow(in *planner.Input) { in.RestartToGrow = true }
 
-// inEach returns the IDs of a step in all clusters.
 func inEach(step string) string { return "use1/" + step + " usw1/" + step + " euw1/" + step }
 
 func TestSizeAndClassOnRecord(t *testing.T) {
@@ -112,7 +111,7 @@ func TestSizeAndClassOnRecord(t *testing.T) {
 	})
 }
 
-// A replica that its StatefulSet does not ask for is brought back before anybody waits for its volume, even while its last pod is there.
+// This holds even while the replica's previous pod still exists.
 func TestAPodOnItsWayOutIsNotRemounted(t *testing.T) {
 	t.Parallel()
 	for _, pods := range []string{"A-", "A~"} {
@@ -126,7 +125,7 @@ func TestAPodOnItsWayOutIsNotRemounted(t *testing.T) {
 	}
 }
 
-// A pod that ends is not taken for one with a full disk, which would be restarted before anybody has asked for the database's health.
+// A terminating pod must not be mistaken for one with a full disk, which is restarted without a preceding health check.
 func TestAPodThatEndsIsRemountedLikeTheOthers(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, "cockroachdb")
@@ -271,7 +270,7 @@ func TestRefusedVolumes(t *testing.T) {
 	}
 }
 
-// A missing StatefulSet is made anew by a plain apply. Only one that makes other volumes needs --new-disks.
+// A plain apply recreates a missing StatefulSet. Only one with outdated PVC templates needs --new-volumes-only.
 func TestAllAreReplacedOnlyWithTheirSets(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, "cockroachdb")
@@ -286,7 +285,7 @@ func TestAllAreReplacedOnlyWithTheirSets(t *testing.T) {
 	}
 }
 
-// Without a health check every disk could be emptied while all replicas are ready.
+// Without a health check, every volume could be wiped while all replicas stay ready.
 func TestAllAreReplacedOnlyWithAGate(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, "generic")
@@ -294,7 +293,7 @@ func TestAllAreReplacedOnlyWithAGate(t *testing.T) {
 	assert.DeepEqual(t, refused(s.plan()), []string{"no-gate"})
 }
 
-// A field that somebody else has set would be lost with the StatefulSet, and its replicas would restart without it.
+// Another field manager's value would be lost with the StatefulSet, and the replicas would restart without it.
 func TestFieldsOfOthersKeepAStatefulSet(t *testing.T) {
 	t.Parallel()
 	for field, want := range map[string]string{"priorityClassName": "cannot-remake", "dnsPolicy": ""} {
@@ -312,7 +311,7 @@ func TestFieldsOfOthersKeepAStatefulSet(t *testing.T) {
 	}
 }
 
-// The refusal has the patch that keeps what `kubectl rollout restart` has left.
+// The hint contains a patch that keeps the annotation set by `kubectl rollout restart`.
 func TestRestartedAtCanBeKept(t *testing.T) {
 	t.Parallel()
 	const key, when = "kubectl.kubernetes.io/restartedAt", "2026-01-02T03:04:05Z"
@@ -335,7 +334,7 @@ func TestRestartedAtCanBeKept(t *testing.T) {
 	assert.Equal(t, patch.Name+" "+patch.Spec.Template.Annotations[key], "bank "+when)
 }
 
-// The notes have what people have to write or to pause.
+// The notes name the topology edit, the command to run or the GitOps controller to suspend.
 func TestNotesOnVolumes(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*store){
@@ -353,7 +352,7 @@ func TestNotesOnVolumes(t *testing.T) {
 	}
 }
 
-// A rollback changes no volume, and says so even if an interrupted expansion has not reached the StatefulSets.
+// The note appears even if an interrupted expansion has not reached the StatefulSets.
 func TestRollbackSaysThatVolumesStay(t *testing.T) {
 	t.Parallel()
 	const cannotShrink = "the volume expansion is not rolled back, because volumes cannot shrink: the PVCs in "
@@ -382,7 +381,7 @@ func TestRollbackSaysThatVolumesStay(t *testing.T) {
 	}
 }
 
-// Nothing takes growth back, so a saved plan enlarges nothing where it showed nothing of the kind.
+// Volume expansion is irreversible, so an expansion that the saved plan did not show counts as drift.
 func TestSavedPlanEnlargesOnlyWhatItShows(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, "cockroachdb")

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// judgeWarnings adds the warnings of API servers to the plan, if the object in question changes. A warning that means that pods
-// would not start is a refusal if the run would create such pods: a healthy replica would be taken down and never come back.
+// judgeWarnings adds API server warnings about changed objects to the plan. A warning that pods would not start becomes a refusal if the
+// run creates such pods, because a healthy replica would go down and never recover.
 func judgeWarnings(pic *picture, d *draft) {
 	said := map[string][]string{} // warning → clusters
 	var order []string
@@ -47,7 +47,7 @@ func judgeWarnings(pic *picture, d *draft) {
 	}
 }
 
-// makesPods reports whether the run creates pods of a StatefulSet: it is new, its template changes, or it lacks replicas.
+// makesPods reports whether the StatefulSet is new, gets a new template, or lacks replicas.
 func makesPods(s *site, o regions.ObjectState) bool {
 	i := slices.IndexFunc(s.pools, func(p *pool) bool { return o.Ref.Is("StatefulSet") && p.name == o.Ref.Name })
 	if i < 0 {
@@ -57,30 +57,28 @@ func makesPods(s *site, o regions.ObjectState) bool {
 	return p.live == nil || p.templateChanged || p.replicas() < p.want || len(p.outdated()) > 0
 }
 
-// remakesPods reports whether a change gives new pods to a workload other than a StatefulSet.
 func remakesPods(o regions.ObjectState, change *ObjectChange) bool {
 	return !o.Ref.Is("StatefulSet") && change != nil && (change.Action == ActionCreate || change.ChangesTemplate())
 }
 
-// securityHint says what to do if the rules of a namespace reject the pods.
 func securityHint(t *regions.Topology, s *site) string {
 	return fmt.Sprintf("%s; to see the namespace's Pod Security level: kubectl --context %s get namespace %s --show-labels",
 		t.SecurityHint(), ShellWord(s.cluster.Context), s.cluster.Namespace)
 }
 
-// stopsPods says what to do about a warning that means that pods will not start. It is empty for all other warnings.
+// stopsPods returns the next step for a warning that means that pods will not start, and "" for all other warnings.
 func stopsPods(t *regions.Topology, s *site, text string) string {
 	if strings.Contains(text, "fractional byte value") && !strings.Contains(text, "[storage]") { // see refuseFractionalSizes
 		return "use a whole number of bytes, such as 512Mi: the suffix m means one thousandth"
 	}
 	violated := regexp.MustCompile(`would violate PodSecurity "([a-z]+):`).FindStringSubmatch(text)
 	if violated == nil || podSecurity(s) != violated[1] {
-		return "" // that level only warns, or it is not known what the cluster enforces
+		return "" // that level only warns, or the enforced level is unknown
 	}
 	return securityHint(t, s)
 }
 
-// podSecurity returns the level that the deployment's namespace enforces (KEP-2579). It is empty if the namespace has no such label.
+// podSecurity reads the namespace's enforce label (KEP-2579). It is empty if there is none.
 func podSecurity(s *site) string {
 	for _, o := range s.objects {
 		if !o.Ref.Is("Namespace") {

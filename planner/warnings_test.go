@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Warnings of an API server are in the plan if the object changes, and a refusal if new pods would not start.
+// A warning is noted if the object changes, and becomes a refusal if new pods would not start.
 func TestWarnings(t *testing.T) {
 	const violates = `would violate PodSecurity "restricted:latest": runAsNonRoot != true (pod must not set securityContext.runAsNonRoot=false)`
 	const fractional = `spec.template.spec.containers[0].resources.limits[memory]: fractional byte value "512m" is invalid, must be an integer`

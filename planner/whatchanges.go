@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// WhatChanges says what a plan sets out to change, for the record of its run: what people asked for, and not how it is done.
+// WhatChanges summarises a plan for the run history: what the user asked for, not the steps that do it.
 func WhatChanges(in Input, p *Plan) []regions.Change {
 	if p.Destroys {
 		return []regions.Change{{Kind: regions.ChangeRemoved}}
@@ -35,7 +35,7 @@ func WhatChanges(in Input, p *Plan) []regions.Change {
 	return c.out
 }
 
-// plannedImage is the image of the database that the topology asks for.
+// plannedImage returns the database image that the topology specifies.
 func (pic *picture) plannedImage() string {
 	for _, s := range pic.sites {
 		for _, object := range s.desired {
@@ -47,7 +47,7 @@ func (pic *picture) plannedImage() string {
 	return pic.Topology.Spec.Image
 }
 
-// changed collects what a plan changes, each thing once.
+// changed collects a plan's distinct changes.
 type changed struct {
 	*picture
 	plan *Plan
@@ -60,8 +60,8 @@ func (c *changed) add(change regions.Change) {
 	}
 }
 
-// byTemplate says what is new in the replicas, also if none restarts for it yet: too few may be up, or a rollback may come before any
-// has restarted.
+// byTemplate reports template changes even if no replica restarts for them yet: too few may be ready, or a rollback may precede the first
+// restart.
 func (c *changed) byTemplate() {
 	for _, u := range c.picture.imageChanges() {
 		c.add(regions.VersionChange(u.from, u.to))
@@ -78,11 +78,10 @@ func (c *changed) byTemplate() {
 		}
 	}
 	if restarts := c.plan.Has(func(t Traits) bool { return t.Renews && t.Replicas == Restarts }); restarts && len(c.out) == 0 {
-		c.add(regions.Change{Kind: regions.ChangePods}) // an earlier run began it
+		c.add(regions.Change{Kind: regions.ChangePods}) // an earlier run started the update
 	}
 }
 
-// byVolumes says which size or class the volumes get.
 func (c *changed) byVolumes() {
 	for _, p := range c.pools() {
 		if !c.plan.Resizes(p.site.name) {
@@ -119,7 +118,7 @@ func (c *changed) byField(f FieldChange) {
 	}
 }
 
-// byStep says what one step is there for. Most only serve others.
+// byStep adds the change that a step represents. Most steps only support others.
 func (c *changed) byStep(s Step) {
 	kind := s.Traits().News
 	switch {
@@ -131,10 +130,10 @@ func (c *changed) byStep(s Step) {
 		kind = regions.ChangeAuthority
 	case kind == regions.ChangeRepaired && len(c.picture.imageChanges()) > 0, kind == regions.ChangeFinalized && len(c.out) > 0,
 		kind == regions.ChangeDisarmed && len(c.picture.quotaChanges()) > 0:
-		return // they belong to an update, which is the news
+		return // part of an update, which is reported instead
 	}
 	switch kind {
-	case "", regions.ChangeStorage, regions.ChangeListed: // the list only where nothing else changes
+	case "", regions.ChangeStorage, regions.ChangeListed: // the member list is reported only if nothing else changes
 	case regions.ChangeDrilled:
 		c.add(regions.Change{Kind: kind, To: lowerFirst(s.Summary)})
 	default:
@@ -142,7 +141,7 @@ func (c *changed) byStep(s Step) {
 	}
 }
 
-// whereOf says what a change is about; empty: the deployment.
+// whereOf returns the region, cluster or replicas that a change affects, or "" for the whole deployment.
 func whereOf(kind regions.ChangeKind, s Step) string {
 	switch kind {
 	case regions.ChangeEvacuated, regions.ChangeRestored:
@@ -159,8 +158,7 @@ func whereOf(kind regions.ChangeKind, s Step) string {
 	return s.Cluster
 }
 
-// byReplicas says how many replicas each cluster has before and after. Those of a region that comes back are no news, and those that
-// the cluster has had before are repaired.
+// byReplicas adds each cluster's replica count before and after. It omits restored regions, and reports recreated replicas as repairs.
 func (c *changed) byReplicas() {
 	for _, s := range c.sites {
 		steps := slices.DeleteFunc(slices.Clone(c.plan.Steps), func(step Step) bool {
@@ -186,7 +184,6 @@ func (c *changed) byReplicas() {
 	}
 }
 
-// removedReplicas returns the replicas that these steps remove.
 func removedReplicas(steps []Step) []regions.ReplicaID {
 	var ids []regions.ReplicaID
 	for _, s := range steps {
@@ -197,7 +194,7 @@ func removedReplicas(steps []Step) []regions.ReplicaID {
 	return ids
 }
 
-// resizes returns how many replicas the step's StatefulSet has more afterwards, apart from one that is replaced.
+// resizes returns the step's change to its StatefulSet's replica count, ignoring replacements.
 func (s Step) resizes() int {
 	switch t := s.Traits(); {
 	case t.Replicas == Adds && !s.Payload.Replaces:
@@ -217,7 +214,7 @@ func (p *pool) replicaCountBefore(steps []Step) int {
 	return *steps[at].Payload.Replicas - steps[at].resizes()
 }
 
-// byProtection reports a run that enables or disables scale-in protection.
+// byProtection reports enabling or disabling scale-in protection.
 func (c *changed) byProtection() {
 	protected, total := c.picture.countScaleInRecords(isProtected)
 	for _, s := range c.plan.Steps {
@@ -228,7 +225,7 @@ func (c *changed) byProtection() {
 	}
 }
 
-// byObjects names the kinds of objects that change, where nothing of the database does.
+// byObjects names the kinds of the changed objects, if nothing else changes.
 func (c *changed) byObjects() {
 	var kinds []string
 	for _, o := range c.plan.Objects {

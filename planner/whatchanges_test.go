@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A run puts on record what people asked for.
 func TestWhatChanges(t *testing.T) {
 	t.Parallel()
 	usual := func(edit func(*world)) *world {

@@ -9,9 +9,9 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// takeOutLeavers takes the leaving clusters out before anything is applied, since the overlays would shut their members out: first
-// the members, then what quorate made there, and last what the others know of them. As long as most of these know a cluster, the
-// same command finds what is left to do.
+// takeOutLeavers runs before any apply, because the new overlays would lock out the members of removed clusters. It removes the members,
+// then quorate's objects, and finally the entries in the other state ConfigMaps. The command can be re-run as long as a majority of those
+// list the cluster.
 func takeOutLeavers(pic *picture, d *draft) {
 	if len(pic.leavers) == 0 || !mayTakeOut(pic, d) {
 		return
@@ -34,7 +34,7 @@ func takeOutLeavers(pic *picture, d *draft) {
 	d.beforeAll()
 }
 
-// mayTakeOut refuses what keeps clusters from leaving, and reports whether there was nothing.
+// mayTakeOut adds a refusal for each blocker, and reports whether there was none.
 func mayTakeOut(pic *picture, d *draft) bool {
 	before := len(d.plan.Refusals)
 	refuseUnseen(pic, d)
@@ -57,7 +57,7 @@ func mayTakeOut(pic *picture, d *draft) bool {
 	return len(d.plan.Refusals) == before
 }
 
-// refuseUnseen refuses while a cluster cannot be seen that nobody has given up: each that stays has to hear of it.
+// refuseUnseen refuses while any cluster that is not declared lost is unavailable. Every remaining cluster must record the removal.
 func refuseUnseen(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		switch {
@@ -78,7 +78,8 @@ func refuseUnseen(pic *picture, d *draft) {
 	}
 }
 
-// refuseLastVotes refuses to forget a cluster without whose vote no later run would get the lock: --without could not name it any more.
+// refuseLastVotes refuses to unregister a cluster whose vote later runs need for the lock, because --exclude-region could no longer name
+// it.
 func refuseLastVotes(pic *picture, d *draft, lost leaver) {
 	answers := func(cluster string) bool { return slices.Contains(d.plan.Answering(), cluster) }
 	if lacking := regions.StandingNow(pic.wide, pic.answers).Lacking(answers); lacking != nil || !pic.initialised {
@@ -111,22 +112,22 @@ func (pic *picture) clustersToForceRemove() []string {
 		return nil
 	}
 	return namesOf(slices.DeleteFunc(slices.Clone(pic.leavers), func(l leaver) bool {
-		if s := pic.findCluster(l.Name); s != nil { // its members leave like any others, as long as the database can name them
+		if s := pic.findCluster(l.Name); s != nil { // its members are decommissioned normally while the database can identify them
 			return !l.evacuated || len(s.state.Pods)+len(Expected(s.state)) > 0 || len(Expelled(pic.members(), nil)) == 0
 		}
 		return pic.members() != nil && len(Expelled(pic.members(), []string{l.Name})) == 0
 	}))
 }
 
-// Expelled returns the members of clusters in which no replica runs. A dead member whose address the database has forgotten is one of
-// them, provided that all replicas of the other clusters serve: the caller has to see to that.
+// Expelled returns the members of clusters in which no replica runs. That includes dead members whose address the database no longer has,
+// so the caller must ensure that all replicas in the other clusters are ready.
 func Expelled(members regions.DatabaseMembers, clusters []string) regions.DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool {
 		return m.Gone || !slices.Contains(clusters, m.Replica.Cluster) && (m.Live || m.Address != "")
 	})
 }
 
-// expel takes the members out of the database that are down for good. That takes no vote from anybody, so it comes first.
+// expel removes members that are permanently down. That costs no live vote, so it comes first.
 func expel(pic *picture, d *draft) {
 	clusters := pic.clustersToForceRemove()
 	if len(clusters) == 0 {
@@ -147,7 +148,7 @@ func expel(pic *picture, d *draft) {
 	checkHealth(pic, d, "expel")
 }
 
-// withdraw deletes what quorate made in a cluster that has no replica any more. Namespaces and disks stay.
+// withdraw deletes quorate's objects in a cluster without replicas. It keeps namespaces and volumes.
 func withdraw(pic *picture, d *draft, s *site) {
 	noteStrange(d, s, s.state.Record.Inventory)
 	refs := slices.Concat(pic.objectsToUninstall(s), []regions.ObjectRef{
@@ -180,7 +181,7 @@ func (pic *picture) objectsToUninstall(s *site) []regions.ObjectRef {
 	for _, set := range s.state.StatefulSets {
 		add("apps/v1", "StatefulSet", set.Name)
 	}
-	if pic.Topology.NameServerInCluster() != nil { // what says which credentials it has may be gone before them
+	if pic.Topology.NameServerInCluster() != nil { // the list of its credentials may already be deleted
 		add("v1", "Secret", regions.CredentialsName(deployment))
 		add("v1", "ConfigMap", regions.CredentialsName(deployment))
 	}
@@ -199,7 +200,7 @@ func (pic *picture) objectsToUninstall(s *site) []regions.ObjectRef {
 	}))
 }
 
-// forget takes a cluster off the records of the others, and ends what its name server may read there.
+// forget deletes a cluster from the other state ConfigMaps, and revokes its DNS server's tokens.
 func forget(pic *picture, d *draft, l leaver) {
 	step := Step{
 		ID: l.Name + "/forget", Kind: KindForget, Cluster: l.Name, Region: l.Region,

@@ -46,7 +46,7 @@ func itThem(n int) string {
 	return "them"
 }
 
-// lowerFirst returns a step's summary as a part of a sentence.
+// lowerFirst turns a step's summary into part of a sentence.
 func lowerFirst(summary string) string {
 	if summary == "" {
 		return ""
@@ -71,7 +71,7 @@ func enumerate(words []string) string {
 	return strings.Join(words[:last], ", ") + " and " + words[last]
 }
 
-// scaledByText says who set the number of replicas, and when, if it was not a run.
+// scaledByText names the other field manager that set spec.replicas, and when.
 func scaledByText(set regions.StatefulSetState) string {
 	text := ownersText(set.ReplicasManagers)
 	if text == "" || set.ReplicasTime.IsZero() {

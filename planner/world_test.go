@@ -13,55 +13,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fataler can end a test: *testing.T and *rapid.T can.
+// fataler is implemented by *testing.T and *rapid.T.
 type fataler interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// world is a deployment with all its clusters, small enough to write down. It can be observed as the input of a plan, and the
-// steps of a plan can be played on it (engine_test.go).
+// world is an in-memory deployment with all its clusters. It provides the planner's input, and fakeEngine executes plans on it.
 type world struct {
 	fataler
 	topology *regions.Topology
 	profile  kustomize.Profile
-	image    string   // the desired one; the image stands for the whole template
+	image    string   // the desired image, which represents the whole pod template
 	settings []string // names of ConfigMaps in every overlay
 	clusters map[string]*cluster
 }
 
-// cluster is one Kubernetes cluster.
 type cluster struct {
-	state       regions.ClusterState // without what follows from the fields below
+	state       regions.ClusterState // excludes what is derived from the fields below
 	unreachable string
 	objects     map[regions.ObjectRef]map[string]any // all except StatefulSets
 	sets        map[string]*set
-	shared      []string // the co-owners of every object
+	shared      []string // other field managers of every object
 	edit        func(*regions.ObjectState)
 	onDelete    bool
 	nameServer  nameServer
 }
 
-// set is a StatefulSet as its controller knows it.
 type set struct {
 	replicas, partition int
-	image, current      string   // the live template, and the revision that counts as current
+	image, current      string   // the live template and the current revision
 	history             []string // templates, oldest first
 	ordered             bool     // OrderedReady
-	managers            []string // of replicas and partition
+	managers            []string // field managers of replicas and partition
 	pods                map[int]*pod
-	claims              int // volumes exist below this ordinal
+	claims              int // PVCs exist below this ordinal
 	unseen              string
-	released            bool   // nobody owns the partition
+	released            bool   // the partition has no field manager
 	list                string // the argument that lists all members
 }
 
-// pod is a replica's pod: up, or with a reason why it is not.
 type pod struct {
 	image string
 	up    bool
-	why   string // "": running, not ready; terminating; else a waiting reason
-	born  int    // how many pods the replica had before
+	why   string // if unready: "" (running), "terminating" or a waiting reason
+	born  int    // number of earlier pods of this replica
 }
 
 // profileCache maps names to profiles, which are slow to decode. Tests must not modify a profile's maps, slices or pointers.
@@ -82,7 +78,7 @@ func newWorld(f fataler, t *regions.Topology, image string) *world {
 	return w
 }
 
-// addClusters adds an empty Kubernetes cluster for each one that the topology names.
+// addClusters adds an empty fakeCluster for each new cluster in the topology.
 func (w *world) addClusters() {
 	for _, c := range w.topology.OrderedClusters() {
 		if w.clusters[c.Name] != nil {
@@ -101,7 +97,7 @@ func (w *world) addClusters() {
 	}
 }
 
-// clone returns a copy of the world that can develop differently.
+// clone returns an independent copy of the deployment.
 func (w *world) clone() *world {
 	out := *w
 	out.clusters = map[string]*cluster{}
@@ -126,7 +122,6 @@ func (w *world) clone() *world {
 	return &out
 }
 
-// input returns the world as the input of a plan.
 func (w *world) input() planner.Input {
 	in := planner.Input{Topology: w.topology, Profile: w.profile, Desired: w.desired()}
 	for _, c := range w.topology.OrderedClusters() {
@@ -170,7 +165,7 @@ func (w *world) observe(c regions.Cluster) planner.Observation {
 	return o
 }
 
-// object returns a StatefulSet with a template and the set's own rollout fields.
+// object returns the desired StatefulSet with the given template and the live replica count and partition.
 func (s *set) object(desired, template map[string]any) map[string]any {
 	out := maps.Clone(desired)
 	spec := maps.Clone(out["spec"].(map[string]any))
@@ -190,7 +185,7 @@ func (s *set) observe(c regions.Cluster, name string, into *regions.ClusterState
 	if s.released {
 		state.PartitionManagers = nil
 	}
-	if s.unseen != "" { // the controller has not seen the newest template yet
+	if s.unseen != "" { // the controller has not observed the latest template
 		state.Generation, state.UpdateRevision = 8, s.unseen
 	}
 	for i, image := range s.history {
@@ -227,12 +222,12 @@ func (s *set) observe(c regions.Cluster, name string, into *regions.ClusterState
 	into.StatefulSets = append(into.StatefulSets, state)
 }
 
-// put sets the state of a pool from a short text, such as
+// put sets the state of a pool from a short description, such as
 //
-//	put("use1/bank", "replicas=3 partition=2 template=B current=A pods=A,A,B!")
+//	setPoolState("use1/bank", "replicas=3 partition=2 template=B current=A pods=A,A,B!")
 //
-// where each pod is its template, followed by nothing (up), ~ (running, not ready), ! (cannot pull its image) or -
-// (terminating). A dot stands for no pod.
+// Each pod is written as its template, followed by nothing (ready), ~ (running but unready), ! (cannot pull its image) or -
+// (terminating). A dot is a missing pod.
 func (w *world) put(pool, text string) {
 	w.Helper()
 	cluster, name, _ := strings.Cut(pool, "/")

@@ -9,26 +9,25 @@ import (
 
 const correctContext = "correct this cluster's context in the topology or in the kubeconfig"
 
-// Stranger is a Kubernetes cluster that answers although the records have another one. quorate cannot see whether the context
-// is wrong or the cluster was rebuilt; a person can tell by these facts.
+// Stranger describes a cluster whose UID differs from the recorded one. quorate cannot tell whether the context is wrong or the cluster
+// was rebuilt; these facts let the user decide.
 type Stranger struct {
 	UID       string   `json:"uid"`
 	Recorded  string   `json:"recorded"`             // the UID of the recorded cluster
-	APIServer string   `json:"api_server,omitempty"` // where the context leads
-	Regions   []string `json:"regions,omitempty"`    // the regions of its nodes, by their labels, sorted
-	// Empty: it contains nothing of the deployment. Only an empty cluster can have been rebuilt.
+	APIServer string   `json:"api_server,omitempty"` // the server that the context points to
+	Regions   []string `json:"regions,omitempty"`    // the region labels of its nodes, sorted
+	// Empty is set if the cluster has no objects of the deployment. Only an empty cluster can have been rebuilt.
 	Empty bool `json:"empty,omitempty"`
 }
 
-// WrongClusters returns the clusters of the topology that are not the recorded ones, in rollout order, each as a refusal with
-// code wrong-cluster. The first apply records the UID of each cluster (that of its namespace kube-system), in the other
-// clusters too, so that any readable record reveals a context that points elsewhere. Two contexts may lead to the same
-// Kubernetes cluster, but not to the same namespace. The caller leaves out the states of clusters that did not answer.
+// WrongClusters returns a wrong-cluster refusal for each cluster that is not the recorded one, in rollout order. The first apply records
+// every cluster's UID (that of namespace kube-system) in all clusters, so any readable state ConfigMap reveals a wrong context. Two
+// contexts may point to the same Kubernetes cluster, but not to the same namespace. Pass only the states of reachable clusters.
 func WrongClusters(t *regions.Topology, states []regions.ClusterState) []Refusal {
 	return Input{Topology: t}.wrongClusters(states)
 }
 
-// WrongClusters returns the wrong ones among the clusters that answered, except those that somebody said were rebuilt (Rebuilt).
+// WrongClusters checks the reachable clusters, except those that the user declared rebuilt (Input.Rebuilt).
 func (in Input) WrongClusters() []Refusal {
 	return in.wrongClusters(in.everybody())
 }
@@ -53,9 +52,9 @@ func (in Input) wrongClusters(states []regions.ClusterState) []Refusal {
 	return out
 }
 
-// otherUID returns a recorded UID that differs from that of the cluster that answers, and the cluster whose record has it. If
-// there are several, it takes the one that somebody confirmed last, or else the first in rollout order. It is empty if only
-// outdated records differ, or if more records have the UID that answers.
+// otherUID returns a recorded UID that differs from the cluster's current one, and the cluster that recorded it. It prefers the most
+// recently confirmed UID, then the first in rollout order. It is empty if only outdated state ConfigMaps differ, or if more of them have
+// the current UID.
 func (in Input) otherUID(state regions.ClusterState, states []regions.ClusterState) (uid, where string) {
 	if regions.Identified(state.Cluster, state.UID, states) {
 		return "", ""
@@ -77,7 +76,6 @@ func (in Input) otherUID(state regions.ClusterState, states []regions.ClusterSta
 	return uid, where
 }
 
-// notRecorded returns the refusal of a cluster that is recorded with another UID.
 func (in Input) notRecorded(c regions.Cluster, state regions.ClusterState, recorded, where string, states []regions.ClusterState) Refusal {
 	stranger := Stranger{UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state), Empty: state.Empty()}
 	return Refusal{
@@ -88,7 +86,6 @@ func (in Input) notRecorded(c regions.Cluster, state regions.ClusterState, recor
 	}
 }
 
-// place says where the cluster is, in terms that people know.
 func (s Stranger) place(state regions.ClusterState) string {
 	nodes := "its nodes have no region label"
 	switch {
@@ -116,7 +113,7 @@ func nodeRegions(state regions.ClusterState) []string {
 	return slices.Compact(out)
 }
 
-// identityHint names both ways to go on: correct the context, or say that the cluster was rebuilt.
+// identityHint offers both remedies: correct the context, or declare the cluster rebuilt.
 func (in Input) identityHint(c regions.Cluster, state regions.ClusterState, recorded string, states []regions.ClusterState) string {
 	switch {
 	case !mayBeRebuilt(state, recorded):
@@ -130,7 +127,7 @@ func (in Input) identityHint(c regions.Cluster, state regions.ClusterState, reco
 		"--rebuilt %s", correctContext, in.bringsBack(c.Name), c.Name)
 }
 
-// bringsBack returns the command that brings the replicas of a cluster back.
+// bringsBack returns the quorate subcommand that recreates a cluster's replicas.
 func (in Input) bringsBack(cluster string) string {
 	if region := in.Topology.RegionOf(cluster); slices.Contains(in.Returns, region) || in.evacuated(cluster) {
 		return "region restore " + region
@@ -138,7 +135,6 @@ func (in Input) bringsBack(cluster string) string {
 	return "apply"
 }
 
-// contents says what a cluster has of the deployment.
 func contents(state regions.ClusterState) string {
 	var out []string
 	if state.Record.Exists {
@@ -155,8 +151,8 @@ func contents(state regions.ClusterState) string {
 	return enumerate(out)
 }
 
-// sharesNamespace refuses if another cluster of the topology is the same namespace of the same Kubernetes cluster. Each pair is
-// reported once.
+// sharesNamespace refuses two clusters of the topology that use the same namespace of the same Kubernetes cluster. Each pair is reported
+// once.
 func sharesNamespace(t *regions.Topology, c regions.Cluster, state regions.ClusterState, byName map[string]regions.ClusterState) []Refusal {
 	var out []Refusal
 	for _, other := range t.OrderedClusters() {

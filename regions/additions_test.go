@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// withOwn returns a topology whose clusters differ; %s are further lines of spec.
+// withOwn returns a topology whose clusters override different fields. extraSpec is appended to spec.
 func withOwn(more string) []byte {
 	return []byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -115,7 +115,7 @@ func TestAdditionsThatKustomizeWouldNotTake(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-additions.golden")
 }
 
-// A field that belongs in a manifest is answered with the patch that sets it, and that patch can be pasted as it is.
+// The suggested patch must be valid when pasted unchanged.
 func TestFieldsOfManifestsLeadToPatches(t *testing.T) {
 	var said strings.Builder
 	for _, key := range []string{"tolerations", "imagePullSecrets", "podAnnotations", "extraArgs", "serviceType", "imgae"} {

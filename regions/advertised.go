@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// ClusterDomain is the DNS domain of a cluster unless somebody has chosen another one.
+// ClusterDomain is the default DNS domain of a Kubernetes cluster.
 const ClusterDomain = "cluster.local"
 
-// DNSDomain returns the cluster's own DNS domain, without a final dot.
+// DNSDomain returns the cluster domain, without a trailing dot.
 func (c Cluster) DNSDomain() string { return cmp.Or(c.Domain, ClusterDomain) }
 
-// HostOf returns the name under which the others of its database know a replica, without a final dot, if spec.advertised sets
-// one. If it is empty, they use the name in the zone.
+// HostOf returns the host name that a replica advertises to its peers, without a trailing dot. It is empty unless spec.advertised is set;
+// peers then use the replica's name in the DNS zone.
 func (t *Topology) HostOf(id ReplicaID) string {
 	if t.Spec.Advertised == "" {
 		return ""

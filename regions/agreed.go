@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// commonest returns the value that is reported most often, the first among equals, and how often.
+// commonest returns the most frequent value and its count. Ties go to the first.
 func commonest[T any](told []T, same func(a, b T) bool) (what T, times int) {
 	for _, one := range told {
 		n := 0
@@ -21,7 +21,7 @@ func commonest[T any](told []T, same func(a, b T) bool) (what T, times int) {
 	return what, times
 }
 
-// sayingSo counts the records that have the given value, and those that have another one. Some have none.
+// sayingSo counts the state ConfigMaps that have the given value, and those that have a different, non-empty one.
 func sayingSo(states []ClusterState, word string, say func(*Record) string) (same, others int) {
 	for i := range states {
 		switch say(&states[i].Record) {
@@ -35,9 +35,8 @@ func sayingSo(states []ClusterState, word string, say func(*Record) string) (sam
 	return same, others
 }
 
-// Identified reports whether more records have this UID for a cluster than have others; its own record counts too. A single
-// record that differs from several others does not make the cluster a wrong one, but it does if it is the only one, or one of
-// two.
+// Identified reports whether more state ConfigMaps, including the cluster's own, record this UID for the cluster than record a different
+// one.
 func Identified(cluster, uid string, states []ClusterState) bool {
 	same, others := sayingSo(states, uid, func(r *Record) string {
 		if told := r.Clusters[cluster]; !r.Rebuilt[cluster].Replaces(told, uid) {
@@ -48,15 +47,14 @@ func Identified(cluster, uid string, states []ClusterState) bool {
 	return same > others
 }
 
-// InZone reports whether at least as many records have this DNS zone for the database's replicas as have others: a record that
-// differs from most was changed by somebody.
+// InZone reports whether at least as many state ConfigMaps record this DNS zone as record a different one.
 func InZone(zone string, states []ClusterState) bool {
 	same, others := sayingSo(states, zone, func(r *Record) string { return r.Database.Zone })
 	return same >= others
 }
 
-// RecordedDatabase returns the database's own ID, as most records that have one have it. It is empty if none has. If two IDs
-// are in equally many records, the error says so.
+// RecordedDatabase returns the most commonly recorded database ID, or "" if none is recorded. It also returns an error if that ID has no
+// majority among the recorded IDs.
 func RecordedDatabase(states []ClusterState) (id string, err error) {
 	told := slices.DeleteFunc(slices.Clone(states), func(s ClusterState) bool { return s.Record.Database.ClusterID == "" })
 	same := func(a, b ClusterState) bool { return a.Record.Database.ClusterID == b.Record.Database.ClusterID }
@@ -71,8 +69,8 @@ func RecordedDatabase(states []ClusterState) (id string, err error) {
 		most.Cluster, InLine(id), other.Cluster, InLine(other.Record.Database.ClusterID))
 }
 
-// RecordedSlots returns the replicas behind the seed names, slot 0 first, as most records that have any have them. If no list
-// has a majority, because a run died while it wrote them, the longest counts, or the first among equals.
+// RecordedSlots returns the replicas behind the seed DNS names, in seed order, as a majority of the non-empty recorded lists have them.
+// If there is no majority, because a run crashed while writing them, it returns the first longest list.
 func RecordedSlots(states []ClusterState) []ReplicaID {
 	var lists [][]ReplicaID
 	var longest []ReplicaID
@@ -91,9 +89,8 @@ func RecordedSlots(states []ClusterState) []ReplicaID {
 	return longest
 }
 
-// RecordedUpgrade returns an upgrade that is not final yet, as most records that have one have it, or nil if none has. If
-// equally many records have different times, because of a crash between two writes, the later time counts, or none: then the
-// time starts again.
+// RecordedUpgrade returns the most commonly recorded unfinalized upgrade, or nil. A crash between two writes can cause a tie; then an
+// unset time wins, which restarts the finalization period, and otherwise the later time.
 func RecordedUpgrade(states []ClusterState) *UpgradeRecord {
 	var told []*UpgradeRecord
 	for _, s := range states {

@@ -6,7 +6,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// One record that names another database or other seeds stops nobody and misleads nobody.
 func TestRecordedByMost(t *testing.T) {
 	t.Parallel()
 	one, two := []ReplicaID{{Cluster: "a", Pool: "db"}}, []ReplicaID{{Cluster: "a", Pool: "db"}, {Cluster: "b", Pool: "db"}}

@@ -2,15 +2,15 @@ package regions
 
 import "strings"
 
-// The tools that apply their files again and again.
+// The GitOps controllers that quorate recognises.
 const (
 	argoCD = "Argo CD"
 	flux   = "Flux"
 )
 
-// MarkedBy returns the tool that regularly applies an object with these labels and annotations. It is empty if no tool has marked it.
-// These marks are documented: Argo CD, "Resource Tracking"; Flux, "Kustomization" and "HelmRelease". Argo CD's default label,
-// app.kubernetes.io/instance, proves nothing, since many others use it.
+// MarkedBy returns the GitOps controller that tracks an object with these labels and annotations, or "". The keys are documented in Argo
+// CD's "Resource Tracking" and Flux's "Kustomization" and "HelmRelease". Argo CD's default label, app.kubernetes.io/instance, is ignored
+// because many other tools set it.
 func MarkedBy[V any](labels, annotations map[string]V) string {
 	has := func(marks map[string]V, key string) bool { _, found := marks[key]; return found }
 	switch {
@@ -22,7 +22,7 @@ func MarkedBy[V any](labels, annotations map[string]V) string {
 	return ""
 }
 
-// ToolOf returns which of these tools a field manager belongs to, from the client's side or the server's; empty: to neither.
+// ToolOf returns the GitOps controller that uses a field manager, for client-side or server-side apply, or "".
 func ToolOf(manager string) string {
 	switch {
 	case strings.HasPrefix(manager, "argocd-"):

@@ -8,9 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Canonical writes a topology that Parse found valid as YAML, with all defaults, so that Parse reads the same topology again.
-// The same topology gives the same bytes; comments and the layout of the original file are lost. A topology contains no
-// secrets, and neither does the result.
+// Canonical encodes a valid topology, including all defaults, so that Parse returns the same topology again. The output is deterministic;
+// comments and the original formatting are lost. Secret values in inline patches are not redacted.
 func Canonical(t *Topology) ([]byte, error) {
 	var doc yaml.Node
 	if err := doc.Encode(t); err != nil {
@@ -21,7 +20,7 @@ func Canonical(t *Topology) ([]byte, error) {
 		clusters := valueOf(list.Content[i], "clusters")
 		for j, c := range region.Clusters {
 			if c.Replicas == 0 && len(c.Pools) == 0 {
-				// omitempty has left it out, and Parse refuses a cluster without a number.
+				// omitempty dropped the field, but Parse requires a replica count.
 				n := clusters.Content[j]
 				n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "replicas"},
 					&yaml.Node{Kind: yaml.ScalarNode, Value: "0"})
@@ -37,7 +36,7 @@ func Canonical(t *Topology) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// valueOf returns the value of a key in a mapping, or an empty node if there is none.
+// valueOf returns the value of a key in a mapping, or an empty node.
 func valueOf(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {

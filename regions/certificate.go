@@ -5,71 +5,70 @@ import (
 	"time"
 )
 
-// Where the certificates of a database come from.
+// The values of spec.tls.mode that enable TLS.
 const (
-	TLSBuiltin     = "builtin"      // quorate issues them
-	TLSCertManager = "cert-manager" // cert-manager does, in each cluster
-	TLSSecret      = "secret"       // others do, and the manifests mount them
+	TLSBuiltin     = "builtin"      // issued by quorate
+	TLSCertManager = "cert-manager" // issued by cert-manager, in each cluster
+	TLSSecret      = "secret"       // provided by the user, and mounted by the manifests
 )
 
-// What spec.tls.certificates may say; empty: required.
+// The values of spec.tls.certificates. Empty means required.
 const (
 	CertificatesRequired = "required"
-	CertificatesOptional = "optional" // replicas have them, but also talk to others without any
+	CertificatesOptional = "optional" // replicas have certificates, but also accept connections without one
 )
 
-// CertificatesVolume is the volume that the overlay adds to manifests of the user's own, and besideOwn is where it is mounted: such
-// manifests may have something else at the profile's usual place.
+// CertificatesVolume is the volume that the overlay adds to the user's own manifests. It is mounted at certMountPathWithBase, because
+// those manifests may already use the profile's default path.
 const (
 	CertificatesVolume = "quorate-certificates"
 	besideOwn          = "/etc/quorate/certificates"
 )
 
-// CertificatesName returns the name of the Secret that the replicas' pods mount, and of the ConfigMap with the same content
-// except the keys.
+// CertificatesName returns the name of the Secret that the database pods mount, and of the ConfigMap that mirrors it without the private
+// keys.
 func CertificatesName(deployment string) string { return RecordName(deployment) + "-certificates" }
 
-// IssuedName returns the name of a cert-manager Certificate and of the Secret that it fills, for a file that the replicas read.
+// IssuedName returns the name of the cert-manager Certificate for one certificate file, and of its Secret.
 func IssuedName(deployment, file string) string { return RecordName(deployment) + "-" + file }
 
-// FilledName returns the name of the Secret that cert-manager fills if quorate hands the certificates on. The replicas then
-// mount the Secret named by IssuedName.
+// FilledName returns the name of the Secret that cert-manager writes when quorate distributes the certificates. The replicas then mount
+// the Secret named by IssuedSecretName.
 func FilledName(deployment, file string) string { return IssuedName(deployment, file) + "-issued" }
 
-// CAName returns the name of the Secret with the key of a deployment's certificate authority, and of the namespace that
-// contains it: no pod runs there, and no pod in another namespace can mount it. The name is unique, so that rights can be
-// limited to this Secret before the namespace exists.
+// CAName returns the name of the Secret with the deployment's CA key, and of its namespace. No pod runs in that namespace, so no pod can
+// mount the key. The name is unique, so RBAC can be limited to this Secret before the namespace exists.
 func CAName(deployment string) string { return RecordName(deployment) + "-ca" }
 
-// Secure reports whether the replicas and their clients recognise one another by certificates.
+// Secure reports whether the replicas and their clients use TLS certificates.
 func (t *Topology) Secure() bool { return t.MountsCertificates() || t.Spec.TLS.Mode == TLSSecret }
 
-// RequiresCertificates reports whether the replicas refuse connections without a certificate.
+// RequiresCertificates reports whether the replicas reject connections without a certificate.
 func RequiresCertificates(t *Topology) bool {
 	return t.Secure() && t.Spec.TLS.Certificates != CertificatesOptional
 }
 
-// IssuesCertificates reports whether quorate issues the certificates of the replicas.
+// IssuesCertificates reports whether quorate issues the replicas' certificates.
 func (t *Topology) IssuesCertificates() bool { return t.Spec.TLS.Mode == TLSBuiltin }
 
-// AsksCertManager reports whether cert-manager issues the certificates of the replicas.
+// AsksCertManager reports whether cert-manager issues the replicas' certificates.
 func (t *Topology) AsksCertManager() bool { return t.Spec.TLS.Mode == TLSCertManager }
 
-// HandsOn reports whether quorate gives the replicas what cert-manager issued, once all of them trust the new authority.
+// HandsOn reports whether quorate distributes cert-manager's certificates, once all replicas trust their CA.
 func HandsOn(t *Topology) bool { return t.AsksCertManager() && t.Spec.TLS.HandOn == HandOnEnabled }
 
-// GivesCertificates reports whether quorate fills the Secrets with certificates that the replicas' pods mount.
+// GivesCertificates reports whether quorate writes the certificate Secrets that the database pods mount.
 func GivesCertificates(t *Topology) bool { return t.IssuesCertificates() || HandsOn(t) }
 
-// BringsCertificates reports whether others than quorate fill the Secrets that the replicas' pods mount.
+// BringsCertificates reports whether the mounted certificates come from cert-manager or the user.
 func (t *Topology) BringsCertificates() bool {
 	return t.AsksCertManager() || t.Spec.TLS.Mode == TLSSecret && t.Spec.Base == ""
 }
 
-// MountsCertificates reports whether the replicas' pods mount the Secret that quorate knows, whoever fills it.
+// MountsCertificates reports whether the database pods mount quorate's certificate Secret, regardless of who writes it.
 func (t *Topology) MountsCertificates() bool { return t.IssuesCertificates() || t.BringsCertificates() }
 
-// CertificatesDirectory returns the directory of the certificates in the database's container. It is empty if that is not known.
+// CertificatesDirectory returns the certificate directory in the database container, or "" if it is unknown.
 func (t *Topology) CertificatesDirectory() string {
 	if t.Spec.Base != "" && t.MountsCertificates() {
 		return besideOwn
@@ -77,8 +76,7 @@ func (t *Topology) CertificatesDirectory() string {
 	return cmp.Or(t.Spec.TLS.Directory, t.database().Certificates.Directory)
 }
 
-// canIssueCertificates reports whether quorate could issue the certificates for the topology's database: it knows their names
-// and files, and the manifests that mount them are its own.
+// canIssueCertificates reports whether the profile describes the database's certificates and provides the manifests that mount them.
 func (t *Topology) canIssueCertificates() bool {
 	return len(t.database().Certificates.Issued) > 0 && t.Spec.Base == ""
 }
@@ -88,7 +86,6 @@ func (t *Topology) canAddCertificatesToBase() bool {
 	return t.Spec.Base != "" && Spreads(t) && t.database().Certificates.Optional
 }
 
-// securityBuilt returns the values that spec.tls.mode may have in this topology.
 func (t *Topology) securityBuilt() []string {
 	switch {
 	case t.canIssueCertificates(), t.canAddCertificatesToBase():
@@ -99,8 +96,7 @@ func (t *Topology) securityBuilt() []string {
 	return []string{tlsDisabled}
 }
 
-// CAClusters returns the clusters that keep the key of the certificate authority: one in each region, so that the loss of a
-// region does not lose the key.
+// CAClusters returns the clusters that store the CA key: one per region, so that the key survives a region outage.
 func (t *Topology) CAClusters() []string {
 	var out []string
 	for _, r := range Staying(t).Spec.Regions {
@@ -111,28 +107,28 @@ func (t *Topology) CAClusters() []string {
 	return out
 }
 
-// CertificatesState is what a cluster has of its replicas' certificates. It contains no keys.
+// CertificatesState is the observed state of the replicas' certificates in one cluster. It contains no private keys.
 type CertificatesState struct {
-	Trusted string            // the certificates of the authorities that the replicas trust, as PEM
-	Chains  map[string]string // each certificate by its file name without extension, as PEM
-	// Generation counts the moves by which authorities were replaced (package certificates).
+	Trusted string            // the PEM bundle of CAs that the replicas trust
+	Chains  map[string]string // PEM certificate chains, by file name without extension
+	// Generation counts the CA rotation phases so far (see package certificates).
 	Generation int
-	// Brought is the present content of the Secret if others than quorate fill it; nil: not looked at.
+	// Brought is the current content of a Secret that cert-manager or the user provides; nil if it was not read.
 	Brought *CertificatesState
-	// Issuing says why cert-manager has not yet issued what it was asked for, by file; nil: not looked at.
+	// Issuing is the reason why cert-manager has not issued a certificate yet, by file; nil if it was not read.
 	Issuing map[string]string
-	// Renewed is the time from which the latest certificate of cert-manager is valid, by file.
+	// Renewed is the start of validity of cert-manager's latest certificate, by file.
 	Renewed map[string]time.Time
-	// RenewsItself is the Certificate with which cert-manager renews the authority of its issuer, with a new key; empty: none was seen.
+	// RenewsItself names the Certificate through which cert-manager renews the issuer's CA with a new key, if one was found.
 	RenewsItself string
-	// HandedOn: quorate has filled a Secret that the pods mount from one of cert-manager. It is false if that was not looked at.
+	// HandedOn is true if quorate copied a mounted Secret from one of cert-manager's; false if that was not read.
 	HandedOn bool
-	// BadKeys says why a certificate that others brought has no matching key, by file.
+	// BadKeys is the reason why a provided certificate has no matching private key, by file.
 	BadKeys map[string]string
-	// Unmounted says why the pods do not get the certificates. It is empty if they do, and if the Secret was not looked at.
+	// Unmounted is the reason why the pods do not receive the certificates; empty if they do, or if the Secret was not read.
 	Unmounted string
-	// Gone: the Secret that the pods mount does not exist. It is false if that was not looked at.
+	// Gone is true if the mounted Secret is known not to exist.
 	Gone bool
-	// OfOthers: the certificates in the Secret that the pods mount were not issued by quorate. It is false if that was not looked at.
+	// OfOthers is true if the certificates in the mounted Secret are known not to be issued by quorate.
 	OfOthers bool
 }

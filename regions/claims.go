@@ -6,10 +6,9 @@ import (
 	"strings"
 )
 
-// ClaimReplica returns the pool and the ordinal to which a volume claim belongs. A StatefulSet names its claims
-// <template>-<pool>-<ordinal> (getPersistentVolumeClaimName in stateful_set_utils.go). That is ambiguous if the name of one
-// pool ends like that of another, such as bank and big-bank: then the claim belongs to the pool with the longer name. If the
-// name matches no pool, ok is false.
+// ClaimReplica returns the pool and ordinal that a PVC belongs to. A StatefulSet names its PVCs <template>-<pool>-<ordinal>
+// (getPersistentVolumeClaimName in stateful_set_utils.go). If several pools match, such as bank and big-bank, the longest name wins. If
+// none matches, ok is false.
 func ClaimReplica(claim string, pools []string) (pool string, ordinal int, ok bool) {
 	dash := strings.LastIndexByte(claim, '-')
 	if dash < 0 {
@@ -28,8 +27,8 @@ func ClaimReplica(claim string, pools []string) (pool string, ordinal int, ok bo
 	return pool, ordinal, ok
 }
 
-// Claimed returns the replicas of a cluster whose volumes exist, each once, by pool and ordinal, whether any StatefulSet still
-// asks for them or not. In addition to the given pools it knows those of the cluster's StatefulSets and pods.
+// Claimed returns the replicas of a cluster that have a PVC, sorted, even if no StatefulSet includes them any more. It considers the
+// given pools and those of the observed StatefulSets and pods.
 func Claimed(state ClusterState, pools []string) []ReplicaID {
 	pools = slices.Concat(pools, state.poolNames())
 	var out []ReplicaID
@@ -42,13 +41,12 @@ func Claimed(state ClusterState, pools []string) []ReplicaID {
 	return slices.Compact(out)
 }
 
-// ClaimOf reports whether a volume claim of the cluster belongs to the replica.
+// ClaimOf reports whether a PVC in the cluster belongs to the replica.
 func ClaimOf(state ClusterState, claim ClaimState, id ReplicaID) bool {
 	pool, ordinal, ok := ClaimReplica(claim.Name, append(state.poolNames(), id.Pool))
 	return ok && pool == id.Pool && ordinal == id.Ordinal
 }
 
-// poolNames returns the pools that were seen in the cluster.
 func (s ClusterState) poolNames() []string {
 	var out []string
 	for _, set := range s.StatefulSets {

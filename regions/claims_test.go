@@ -22,7 +22,7 @@ func TestClaimReplica(t *testing.T) {
 		{"data-big-bank-1", []string{"bank"}, "bank", 1}, // template data-big
 		{"wal-of-db-bank-3", both, "bank", 3},
 		{"bank-0", both, "", 0},         // no template
-		{"-bank-0", both, "", 0},        // an empty one
+		{"-bank-0", both, "", 0},        // an empty template name
 		{"big-bank-0", both, "bank", 0}, // template big
 		{"data-piggybank-0", both, "", 0},
 		{"data-bank", both, "", 0},
@@ -42,8 +42,7 @@ func TestClaimReplica(t *testing.T) {
 	}
 }
 
-// TestClaimIsOfOne: a claim that a replica makes is recognised as that replica's, unless the name of another pool matches more
-// of it. It never belongs to two pools.
+// A replica's PVC is attributed to it, unless a pool with a longer name also matches.
 func TestClaimIsOfOne(t *testing.T) {
 	name := rapid.StringMatching(`[a-c](-?[a-c]){0,4}`)
 	rapid.Check(t, func(t *rapid.T) {
@@ -110,8 +109,7 @@ func TestEmptied(t *testing.T) {
 	}
 }
 
-// TestLiveLayoutOfEmptiedCluster: the database counts on the replicas of a region that lost
-// everything, while those of a new region cost nothing yet.
+// The replicas of an emptied cluster are still members; those of a new cluster are not yet.
 func TestLiveLayoutOfEmptiedCluster(t *testing.T) {
 	topology, state := liveBank(t)
 	topology.Spec.Regions = topology.Spec.Regions[:2]

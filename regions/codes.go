@@ -2,7 +2,7 @@ package regions
 
 //go:generate go run quorate.dev/quorate/cmd/internal/problemsgen ../docs/reference/problems.md
 
-// The codes of problems. They are stable, since scripts match them. Codes explains each.
+// Problem codes. They are stable, because scripts match them. ProblemCodes documents each.
 const (
 	codeTooLarge         = "too-large"
 	codeEmptyFile        = "empty-file"
@@ -120,7 +120,7 @@ const (
 	codeNothingPromised      = "nothing-promised"
 )
 
-// The codes of problems that Parse cannot see, since it reads no disk. They come from code that renders the overlays.
+// Codes of problems that are found while rendering the overlays. Parse cannot find them, because it reads no files.
 const (
 	CodeMissingBase      = "missing-base"
 	CodeInvalidBase      = "invalid-base"
@@ -131,14 +131,14 @@ const (
 	CodeSharedNodes      = "replicas-may-share-nodes"
 )
 
-// CodeDoc explains one code of a Problem.
+// CodeDoc documents one problem code.
 type CodeDoc struct {
 	Code     string
 	Severity Severity
 	Meaning  string // one line
 }
 
-// Codes lists every code of the problems of a topology, by group, in the order of the documentation.
+// Codes lists all problem codes, grouped in the order of the documentation.
 func Codes() []CodeDoc {
 	var all []CodeDoc
 	all = append(all, fileCodes()...)

@@ -64,7 +64,6 @@ func settingCodes() []CodeDoc {
 	}
 }
 
-// runCodes are about the order and the pace of runs.
 func runCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeInvalidDuration, SeverityError, "a value is not a Go duration, or is outside the allowed range"},

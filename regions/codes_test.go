@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// expect parses a topology and expects the code at the line, or at the mark if line is 0.
+// expect parses a topology and expects the code at the line, or at problemMarker if line is 0.
 func expect(t *testing.T, text, code string, line int) {
 	t.Helper()
 	_, problems := Parse([]byte(text), "topology.yaml")
@@ -31,7 +31,7 @@ func expect(t *testing.T, text, code string, line int) {
 	}
 }
 
-// TestInvalidWholeFiles has the invalid topologies that cannot be made by editing a good one.
+// These invalid topologies cannot be made by editing a valid one.
 func TestInvalidWholeFiles(t *testing.T) {
 	generic := string(readFile(t, "testdata/good/generic.yaml"))
 	group := strings.Replace(generic, "  profile: generic", "  survive: {model: quorum-group, voters: 5} # here\n  profile: generic", 1)
@@ -64,21 +64,20 @@ func TestInvalidWholeFiles(t *testing.T) {
 	}
 }
 
-// TestCodes shows that every code is documented once, and provoked by a case above.
 func TestCodes(t *testing.T) {
 	provoked := map[string]bool{
 		codeTooLarge: true, codeEmptyFile: true, codeTooManyAliases: true, codeVotersMismatch: true,
 		codeEvenVoters: true, codeUpdatesStopService: true, codeNothingPromised: true, codeTooManyReplicas: true,
-		codeTooManyClusters:   true, // by TestSizes
+		codeTooManyClusters:   true, // by TestTopologySizeLimits
 		CodeFractionalSize:    true, // by TestFractionalSizesInTopology
-		codeTwoRegions:        true, // by TestGoodTopologies
-		codeSeveralDNSServers: true, // by TestNameServerProblems
+		codeTwoRegions:        true, // by TestValidTopologies
+		codeSeveralDNSServers: true, // by TestDNSServerProblemMessages
 		CodeOverlay:           true, // by the script validate.txtar of the command line
-		CodeNoDataVolume:      true, // by TestPitfallsOfOwnManifests of package kustomize, as the next one
+		CodeNoDataVolume:      true, // this and the next by [kustomize.TestPitfallsOfOwnManifests]
 		CodeSharedNodes:       true,
 	}
 	for _, doc := range manifestCodes() {
-		provoked[doc.Code] = true // TestManifestWarnings of package session has a case for each
+		provoked[doc.Code] = true // by [session.TestManifestWarnings]
 	}
 	for _, cases := range [][]invalidCase{
 		fileCases(), habitCases(), profileCases(), nameCases(), dnsAndRolloutCases(), layoutCases(), promiseCases(), nameServerCases(),
@@ -91,7 +90,7 @@ func TestCodes(t *testing.T) {
 	for _, code := range []string{CodeTrustedNotCA, CodeTrustedExpired, CodeTrustedNotYetValid} {
 		provoked[code] = true // by TestCheckAlsoTrust
 	}
-	provoked[CodeDocumentsIgnored] = true // by TestUTF16AdditionsKeepTheirObjects of package session
+	provoked[CodeDocumentsIgnored] = true // by [session.TestUTF16AdditionsKeepTheirObjects]
 	seen := map[string]bool{}
 	for _, doc := range Codes() {
 		if seen[doc.Code] || doc.Meaning == "" {

@@ -2,7 +2,7 @@ package regions
 
 import "strings"
 
-// compareStrings compares several pairs in turn, and returns the first difference.
+// compareStrings returns the first non-zero comparison among the pairs.
 func compareStrings(pairs ...[2]string) int {
 	for _, p := range pairs {
 		if c := strings.Compare(p[0], p[1]); c != 0 {

@@ -5,30 +5,30 @@ import (
 	"time"
 )
 
-// Control is what people told runs through a cluster. If clusters differ, Votes.Hear decides what counts.
+// Control holds the pause and the approvals that users stored in a cluster. If clusters disagree, StateQuorum.MajorityView decides.
 type Control struct {
 	Pause *Pause `json:"pause,omitempty"`
-	// Approved has the run that may take down replicas of a region, by region, if rollout.approve requires approval.
+	// Approved maps a region in rollout.approve to the run that may disrupt its replicas.
 	Approved map[string]string `json:"approved,omitempty"`
 }
 
-// Pause tells runs not to take down or add any replica, or to continue.
+// Pause stops runs from taking down or adding replicas, or resumes them.
 type Pause struct {
 	On bool      `json:"on"`
-	By string    `json:"by"` // for people
+	By string    `json:"by"` // who paused or resumed, for display
 	At time.Time `json:"at"`
 
-	// Over says which clusters know that the pause is over, if too few do (Votes.Hear). It is never recorded.
+	// Over lists the clusters that recorded the resume, if they are not a majority (StateQuorum.MajorityView). It is never stored.
 	Over string `json:"-"`
 }
 
-// word identifies what was said, so that it can be compared.
+// word identifies the pause or resume when clusters are compared.
 func (p *Pause) word() string { return p.By + " " + p.At.UTC().Format(time.RFC3339Nano) }
 
-// IsZero reports whether nobody has said anything.
+// IsZero reports whether there is no pause and no approval.
 func (c Control) IsZero() bool { return c.Pause == nil && len(c.Approved) == 0 }
 
-// Reason says who paused all runs, and since when.
+// Reason describes who paused all runs, and when.
 func (p Pause) Reason() string {
 	reason := fmt.Sprintf("%s paused all runs at %s", p.By, p.At.UTC().Format(time.RFC3339))
 	if p.Over != "" {
@@ -38,7 +38,7 @@ func (p Pause) Reason() string {
 	return reason
 }
 
-// Paused returns the pause that is in force, or nil if there is none.
+// Paused returns the pause that is in effect, or nil.
 func Paused(states []ClusterState) *Pause {
 	var newest *Pause
 	for _, s := range states {
@@ -52,7 +52,7 @@ func Paused(states []ClusterState) *Pause {
 	return newest
 }
 
-// Approved reports whether somebody has allowed a run to continue in a region.
+// Approved reports whether a user has approved the run for a region.
 func Approved(states []ClusterState, region, run string) bool {
 	for _, s := range states {
 		if s.Record.Control.Approved[region] == run {

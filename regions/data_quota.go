@@ -11,13 +11,13 @@ func (t *Topology) effectiveDataQuota() string {
 	return cmp.Or(t.Spec.DataQuota, t.database().Topology.DataQuota.Default)
 }
 
-// quotaFor returns the largest quota, in whole MiB, with which a volume still has room for the database's other files.
+// quotaFor returns the largest quota, rounded down to whole MiB, that leaves space for the database's other files.
 func quotaFor(rules profiles.DataQuota, volume int64) int64 {
 	return max(0, volume-Bytes(rules.Beside)) / rules.Copies / leastBytes * leastBytes
 }
 
-// FirstDataQuota returns spec.dataQuota for a new deployment with volumes of a size: the database's default, or less if that does not fit.
-// It is empty if the profile has no such field, or if nothing fits.
+// FirstDataQuota returns spec.dataQuota for a new deployment: the database's default, or less if that does not fit the volume size. It is
+// empty if the profile has no quota, or if no quota fits.
 func FirstDataQuota(profile, size string) string {
 	facts, _ := profiles.Of(profile)
 	rules := facts.Topology.DataQuota
@@ -29,7 +29,7 @@ func FirstDataQuota(profile, size string) string {
 
 const dataQuotaPath = "spec.dataQuota"
 
-// dataQuota checks the field only where it is written: topologies without it have volumes of any size.
+// dataQuota checks only an explicit quota: without one, volumes may have any size.
 func (c workloadCheck) dataQuota() {
 	s, rules := c.t.Spec, c.t.database().Topology.DataQuota
 	if s.DataQuota == "" && !c.written(dataQuotaPath) {
@@ -71,7 +71,7 @@ func (c workloadCheck) quotaFits(rules profiles.DataQuota) {
 	quota := Bytes(written)
 	hint := "set storage.size to at least " + SizeText(rules.Copies*quota+Bytes(rules.Beside)) + ", or lower dataQuota"
 	switch {
-	case size == "": // reported already
+	case size == "": // already reported
 	case quota > Bytes(size):
 		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s exceeds the volume size in cluster %s (%s)", written,
 			shorten(where), size)

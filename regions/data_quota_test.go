@@ -23,7 +23,7 @@ spec:
     - {name: r3, clusters: [{name: c, replicas: 1}]}
 `
 	for _, tt := range []struct{ quota, size, codes string }{
-		{"", "1Gi", ""}, // smaller than the default, as it always could be
+		{"", "1Gi", ""}, // without an explicit quota, the volume may be smaller than the default
 		{"dataQuota: 8Gi", "16896Mi", ""},
 		{`dataQuota: "2147483648"`, "10Gi", ""},
 		{"dataQuota: 8Gi", "16895Mi", codeQuotaFillsVolume},

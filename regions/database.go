@@ -6,13 +6,13 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// database returns what the topology's profile knows about its database. It is zero if there is no such profile.
+// database returns the facts of the topology's profile, or the zero value if the profile is unknown.
 func (t *Topology) database() profiles.Facts {
 	facts, _ := profiles.Of(t.Spec.Profile)
 	return facts
 }
 
-// profilesWith returns the names of the profiles for which the condition is true, sorted by name.
+// profilesWith returns the sorted names of the profiles that match.
 func profilesWith(has func(profiles.Facts) bool) []string {
 	var names []string
 	for _, facts := range profiles.All() {
@@ -23,7 +23,7 @@ func profilesWith(has func(profiles.Facts) bool) []string {
 	return names
 }
 
-// exampleImage returns the image of some database, with its tag.
+// exampleImage returns a tagged database image for the schema's examples.
 func exampleImage() string {
 	for _, facts := range profiles.All() {
 		if facts.Topology.Image != "" {
@@ -33,7 +33,6 @@ func exampleImage() string {
 	return "registry.example.com/database:v1"
 }
 
-// imageHint says how to write the image of a profile's database.
 func imageHint(database profiles.Facts) string {
 	if name, _, ok := strings.Cut(database.Topology.Image, ":"); ok {
 		return "set image: " + name + ":<version>"
@@ -41,7 +40,7 @@ func imageHint(database profiles.Facts) string {
 	return "set image to the registry, name and version of your " + database.Name + " image"
 }
 
-// votersFor returns the number of voters that a promise needs by default, if there are total replicas.
+// votersFor returns the default number of voters for a survival goal, given the total number of replicas.
 func (t *Topology) votersFor(promise Failure, total int) int {
 	if t.Spec.Survive.Model == ModelQuorumGroup {
 		return total
@@ -56,13 +55,13 @@ func (t *Topology) votersFor(promise Failure, total int) int {
 	return 1
 }
 
-// ChecksData reports whether the replicas of a profile's database can compare their data with one another (spec.dataChecks).
+// ChecksData reports whether a profile's database has corruption checks (spec.dataChecks).
 func ChecksData(profile string) bool {
 	facts, _ := profiles.Of(profile)
 	return facts.Topology.DataChecks
 }
 
-// StartsWithList reports whether the replicas of a profile's database start with a list of all members (spec.membership).
+// StartsWithList reports whether a profile's replicas start with a list of all members (spec.membership).
 func StartsWithList(profile string) bool {
 	facts, _ := profiles.Of(profile)
 	return facts.Members.ListedIn != ""

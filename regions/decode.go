@@ -10,20 +10,19 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxAliased limits the nodes that are reached through aliases. An alias saves repeating a block for each cluster; one that
-// expands to more than this is a mistake or an attack ("billion laughs").
+// maxAliased limits the nodes reached through YAML aliases. More than this is a mistake or a "billion laughs" attack.
 const maxAliased = 10_000
 
-// decoder fills Go values from YAML nodes as strictly as possible: an unknown field, a repeated key or a value of another type
-// is a problem with its path and line. Decoding continues after it, so that all problems are reported at once.
+// decoder decodes YAML nodes into Go values. It reports unknown fields, duplicate keys and wrong types with their path and line, and
+// continues, so that all problems are reported at once.
 type decoder struct {
 	*findings
-	aliases int  // aliases around the current node
-	aliased int  // nodes seen so far through aliases
-	refused bool // there were more than maxAliased, so nothing more is read
+	aliases int
+	aliased int  // nodes visited through aliases so far
+	refused bool // the alias limit was exceeded
 }
 
-// decode reads the node into the value. A null leaves the value as it is, as if the key were missing.
+// decode decodes n into the value. A null is treated like a missing key.
 func (d *decoder) decode(n *yaml.Node, into reflect.Value, path string) {
 	if n.Kind == yaml.AliasNode {
 		d.aliases++
@@ -52,7 +51,7 @@ func (d *decoder) decode(n *yaml.Node, into reflect.Value, path string) {
 	}
 }
 
-// tooManyAliases counts the nodes behind aliases, and refuses the file above the limit.
+// tooManyAliases counts a node reached through an alias, and rejects the file above the limit.
 func (d *decoder) tooManyAliases(n *yaml.Node) bool {
 	if d.refused || d.aliases == 0 {
 		return d.refused
@@ -66,7 +65,7 @@ func (d *decoder) tooManyAliases(n *yaml.Node) bool {
 	return d.refused
 }
 
-// recordPlace records where the path was written: at its key if it has one.
+// recordPlace stores the source position of a path: that of a scalar value, or otherwise that of its key.
 func (d *decoder) recordPlace(n *yaml.Node, path string) {
 	p, ok := d.places[path]
 	if !ok || n.Kind == yaml.ScalarNode && d.aliases == 0 {
@@ -100,7 +99,7 @@ func (d *decoder) mapping(n *yaml.Node, into reflect.Value, path string) {
 	})
 }
 
-// eachKey visits the keys of a mapping in the order of the file, each once.
+// eachKey visits each distinct key of a mapping, in file order.
 func (d *decoder) eachKey(n *yaml.Node, path, want string, visit func(key string, value *yaml.Node, at string, where place)) {
 	if n.Kind != yaml.MappingNode {
 		d.wrongType(n, path, want)
@@ -165,7 +164,6 @@ func (d *decoder) scalar(n *yaml.Node, into reflect.Value, path string) {
 	}
 }
 
-// wrongType records that the node has the wrong type for its path.
 func (d *decoder) wrongType(n *yaml.Node, path, want string) {
 	hint := "use " + want
 	switch {
@@ -187,13 +185,12 @@ func (d *decoder) wrongType(n *yaml.Node, path, want string) {
 	d.broken[path] = true
 }
 
-// isDuration reports whether the path is for a duration. A bare number there lacks a unit, and quotes would not help.
+// isDuration reports whether the path holds a duration. A bare number there needs a unit, not quotes.
 func isDuration(path string) bool {
 	name := path[strings.LastIndex(path, ".")+1:]
 	return slices.Contains([]string{"ttl", "soak", "timeout", "gateInterval", "finalizeAfter", "requireBackup"}, name)
 }
 
-// subject returns the name of a path for messages.
 func subject(path string) string {
 	if path == "" {
 		return "the topology"
@@ -201,7 +198,6 @@ func subject(path string) string {
 	return path
 }
 
-// describe says in words what a node is.
 func describe(n *yaml.Node) string {
 	switch {
 	case n.Kind == yaml.MappingNode:
@@ -220,7 +216,7 @@ func describe(n *yaml.Node) string {
 	return "a value of type " + n.ShortTag()
 }
 
-// shorten shortens a value to a single short line for messages.
+// shorten truncates a value to one short line for messages.
 func shorten(s string) string {
 	s, _, cut := strings.Cut(s, "\n")
 	if r := []rune(s); len(r) > 60 {
@@ -232,7 +228,8 @@ func shorten(s string) string {
 	return s
 }
 
-// fieldsOf returns the YAML names of a struct's fields, in the order of declaration. Fields that no file has come last, and are left out.
+// fieldsOf returns the YAML names of a struct's fields, in declaration order. Fields tagged "-" are omitted, and must be declared last so
+// that the indexes match.
 func fieldsOf(t reflect.Type) []string {
 	names := make([]string, t.NumField())
 	for i := range names {

@@ -1,6 +1,6 @@
 package regions
 
-// The defaults of a topology. Promises have no fixed default: they are computed from the layout (see promises.go).
+// Topology defaults. The survival goals default to what the layout tolerates (see validate_survival.go).
 const (
 	defaultTTL            = "10s"
 	defaultNetwork        = networkFlat
@@ -11,8 +11,7 @@ const (
 	defaultTimeout        = "15m"
 )
 
-// applyDefaults fills in what the file leaves out. written distinguishes a number that is missing from one that is written as
-// zero, which validation has to judge.
+// applyDefaults fills in omitted fields. isSet distinguishes an omitted number from an explicit zero, which is left to validation.
 func (t *Topology) applyDefaults(written func(path string) bool) {
 	s := &t.Spec
 	setDefault(&s.Namespace, t.Metadata.Name)

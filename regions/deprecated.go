@@ -1,39 +1,24 @@
 package regions
 
-// Former names, for other users of this package. A name server used to be called an authority, which is also the name for a
-// certificate authority.
+// Previous names, kept for importers. "Authority" meant the DNS server, and was easily confused with a CA.
 const (
-	// AuthorityComponent is the former name of NameServerComponent.
-	//
-	// Deprecated: use NameServerComponent.
+	// Deprecated: Use [DNSServerComponent].
 	AuthorityComponent = NameServerComponent
-	// AuthorityPort is the former name of NameServerPort.
-	//
-	// Deprecated: use NameServerPort.
+	// Deprecated: Use [DNSServerPort].
 	AuthorityPort = NameServerPort
 )
 
-// AuthorityState is the former name of NameServerState.
-//
-// Deprecated: use NameServerState.
+// Deprecated: Use [DNSServerState].
 type AuthorityState = NameServerState
 
-// AuthorityInCluster is the former name of NameServerInCluster.
-//
-// Deprecated: use NameServerInCluster.
+// Deprecated: Use [Topology.InClusterDNSServer].
 func (t *Topology) AuthorityInCluster() *InClusterServe { return t.NameServerInCluster() }
 
-// AuthorityName is the former name of NameServerName.
-//
-// Deprecated: use NameServerName.
+// Deprecated: Use [DNSServerName].
 func AuthorityName(deployment string) string { return NameServerName(deployment) }
 
-// AuthorityPodAccount is the former name of NameServerPodAccount.
-//
-// Deprecated: use NameServerPodAccount.
+// Deprecated: Use [DNSServerPodAccount].
 func AuthorityPodAccount(deployment string) string { return NameServerPodAccount(deployment) }
 
-// AuthorityAccount is the former name of NameServerAccount.
-//
-// Deprecated: use NameServerAccount.
+// Deprecated: Use [DNSServerWatchAccount].
 func AuthorityAccount(deployment, holder string) string { return NameServerAccount(deployment, holder) }

@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 )
 
-// DiagnoseText explains why a file was rejected, if the cause is its encoding, a Markdown code fence or an invisible character.
-// text is the result of InUTF8, and line is where the reader failed (0 if unknown). The result never quotes the file, so it is safe
-// for files with secrets. Invisible characters are legal in YAML values: a finding alone is no reason to reject a file.
+// DiagnoseText explains why a file was rejected, if the cause is its encoding, a Markdown code fence or an invisible character. text is
+// the result of ToUTF8, and line is where parsing failed (0 if unknown). The result never quotes the file, so it is safe for files with
+// secrets. Invisible characters are legal in YAML values: a finding alone is no reason to reject a file.
 func DiagnoseText(text []byte, line int) (SyntaxError, bool) {
 	if e, found := findUnreadable(text); found {
 		return e, true
@@ -109,8 +109,8 @@ func (all invisibleCharacters) onLine(line int) (invisibleCharacter, bool) {
 	return all[i], true
 }
 
-// explain picks the likeliest cause of a failure: the character on the failing line, or else the first one in a key. If the line is
-// unknown (0), any character qualifies.
+// explain picks the likeliest cause: the character on the failing line, or else the first one in a key. If the line is unknown (0), any
+// character qualifies.
 func (all invisibleCharacters) explain(failing int) (SyntaxError, bool) {
 	c, found := all.onLine(failing)
 	if i := slices.IndexFunc(all, func(c invisibleCharacter) bool { return c.inKey }); !found && i >= 0 {

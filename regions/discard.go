@@ -5,24 +5,25 @@ import (
 	"slices"
 )
 
-// Remains says what is left of a disk that is being deleted. It is zero once nothing is.
+// Remains describes what remains of a volume that is being deleted. It is zero once nothing does.
 type Remains struct {
-	// Awaited is what has to go yet; Stays is what never will, such as a disk at its provider. Both are parts of a sentence.
+	// Awaited is what is still pending deletion. Stays is what will not be deleted, such as the provider's disk. Both are sentence
+	// fragments.
 	Awaited, Stays string
-	// Retained: the PV is known to stay, with the reclaim policy Retain.
+	// Retained is true if the PV is known to remain, with reclaim policy Retain.
 	Retained bool
 }
 
-// Disk returns the disk under the name that its claim has now.
+// Disk returns the volume under its current PVC name.
 func (k KeptDisk) Disk() GivenUp {
 	return GivenUp{Replica: k.Replica, Claim: k.Claim, UID: k.UID, Volume: k.Volume, Since: k.Since}
 }
 
-// Name returns <cluster>/<claim>, by which people name the disk.
+// Name returns <cluster>/<pvc>, by which users refer to the volume.
 func (k KeptDisk) Name() string { return k.Replica.Cluster + "/" + k.Claim }
 
-// Aside returns the disks of a cluster that no replica has, by the names of their claims: those that are kept or left, retained PVs
-// without a PVC, and those whose claims a run has deleted without seeing their volumes go.
+// Aside returns the volumes of a cluster that no replica uses, sorted by PVC name: retained PVCs, retained PVs without a PVC, and volumes
+// whose PVC a run deleted without confirming that the PV is gone.
 func Aside(state ClusterState) []KeptDisk {
 	out := slices.Concat(state.Kept, slices.DeleteFunc(slices.Clone(state.Retained), func(k KeptDisk) bool { return !k.Unbound }))
 	for _, disk := range state.Record.Discarded {
@@ -34,13 +35,13 @@ func Aside(state ClusterState) []KeptDisk {
 		}
 	}
 	for i := range out {
-		out[i].Replica.Cluster = state.Cluster // no cluster speaks of the disks of another
+		out[i].Replica.Cluster = state.Cluster // a cluster's state never refers to another cluster's volumes
 	}
 	slices.SortStableFunc(out, func(a, b KeptDisk) int { return cmp.Compare(a.Claim, b.Claim) })
 	return out
 }
 
-// HalfKept returns the disks that a run began to give up, and that have no kept claim yet. Their volumes may outlive their claims already.
+// HalfKept returns the volumes that a run began to release, but that have no retained PVC yet. Their PVs may already be set to Retain.
 func HalfKept(state ClusterState) []KeptDisk {
 	var out []KeptDisk
 	known := Aside(state)
@@ -66,8 +67,8 @@ func (g GivenUp) aside(state ClusterState) KeptDisk {
 	return disk
 }
 
-// Mounts returns the replica that uses a claim, or whose StatefulSet is about to start it with that claim. It goes by the claim's name
-// alone, whatever a record says of it.
+// Mounts returns the replica that mounts a PVC, or that its StatefulSet is about to start with it. It uses only the PVC's name, and
+// ignores the state ConfigMap.
 func Mounts(state ClusterState, claim string) (ReplicaID, bool) {
 	pool, ordinal, ok := ClaimReplica(claim, state.poolNames())
 	id := ReplicaID{Cluster: state.Cluster, Pool: pool, Ordinal: ordinal}
@@ -75,14 +76,14 @@ func Mounts(state ClusterState, claim string) (ReplicaID, bool) {
 	return id, ok && (wanted || slices.ContainsFunc(state.Pods, func(p PodState) bool { return p.ID == id }))
 }
 
-// Discard puts on record that a disk is being deleted.
+// Discard records that a volume is being deleted.
 func (r *Record) Discard(disk GivenUp) {
 	if !slices.ContainsFunc(r.Discarded, func(g GivenUp) bool { return g.UID == disk.UID }) {
 		r.Discarded = append(slices.Clone(r.Discarded), disk)
 	}
 }
 
-// ForgetDisk takes a disk that is gone off the record.
+// ForgetDisk removes a deleted volume from Discarded and Left.
 func (r *Record) ForgetDisk(disk GivenUp) {
 	for _, list := range []*[]GivenUp{&r.Discarded, &r.Left} {
 		if *list = slices.DeleteFunc(slices.Clone(*list), func(g GivenUp) bool { return g.UID == disk.UID }); len(*list) == 0 {

@@ -2,8 +2,8 @@ package regions
 
 import "strings"
 
-// DiskOf returns the kind of disk that a StorageClass makes, as its cloud calls it, such as gp3 or pd-ssd. Decisive are the provisioner and
-// its parameters, since names such as standard mean something else in each cluster. It is empty for provisioners that are not known.
+// DiskOf returns the cloud disk type that a StorageClass provisions, such as gp3 or pd-ssd, or "" for an unknown provisioner. It ignores
+// the class name, because names such as "standard" mean something different in each cluster.
 func DiskOf(provisioner string, parameters map[string]string) string {
 	parameter := func(names ...string) string {
 		for key, value := range parameters {
@@ -15,7 +15,7 @@ func DiskOf(provisioner string, parameters map[string]string) string {
 		}
 		return ""
 	}
-	// What stands for no parameter is from the drivers' own pages: aws-ebs-csi-driver, docs/parameters.md; azuredisk-csi-driver,
+	// The defaults come from the drivers' documentation: aws-ebs-csi-driver, docs/parameters.md; azuredisk-csi-driver,
 	// docs/driver-parameters.md; gcp-compute-persistent-disk-csi-driver, README.md.
 	otherwise := func(value, usual string) string {
 		if value == "" {
@@ -40,7 +40,7 @@ func DiskOf(provisioner string, parameters map[string]string) string {
 
 const fileShare, awsMagnetic = "file share", "standard (EBS)"
 
-// magnetic renames the oldest disks of AWS, which have the name of everything that is usual elsewhere.
+// magnetic renames EBS's magnetic type "standard", which is ambiguous across clouds.
 func magnetic(disk string) string {
 	if disk == "standard" {
 		return awsMagnetic
@@ -48,8 +48,8 @@ func magnetic(disk string) string {
 	return disk
 }
 
-// SlowDisk says in a few words why a volume of this size (bytes; 0: not known) on such a disk is too slow for a database, and what a
-// faster class of the same cloud has. Both are empty if nothing is known against it.
+// SlowDisk returns why a disk type is too slow for a database at this size (in bytes; 0 if unknown), and the parameters of a faster
+// StorageClass in the same cloud. Both are empty if no problem is known.
 func SlowDisk(disk string, size int64) (why, faster string) {
 	const (
 		google = "provisioner pd.csi.storage.gke.io and type pd-ssd"
@@ -60,7 +60,7 @@ func SlowDisk(disk string, size int64) (why, faster string) {
 	case kind == "pd-standard":
 		return "pd-standard volumes are hard disks (HDD)", google
 	case kind == "gp2" && size < 1<<40:
-		// Its 3 operations a second for each GiB reach the 3,000 of a burst at 1 TiB (AWS, "Amazon EBS volume types").
+		// At 3 IOPS per GiB, the baseline reaches the burst rate of 3,000 at 1 TiB (AWS, "Amazon EBS volume types").
 		return "gp2 volumes under 1 TiB are only fast until their burst credits run out", amazon
 	case kind == "st1", kind == "sc1", disk == awsMagnetic:
 		return disk + " volumes are hard disks (HDD)", amazon

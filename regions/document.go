@@ -8,11 +8,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxFileSize limits the size of a topology file in bytes: a thousand clusters fit many times.
+// maxFileSize is the size limit of a topology file, in bytes.
 const maxFileSize = 1 << 20
 
-// document reads the only YAML document of a file as nodes, without expanding aliases. If there is nothing to decode, it
-// records the problem and returns nil.
+// document parses the file's only YAML document, without expanding aliases. If there is nothing to decode, it reports the problem and
+// returns nil.
 func document(data []byte, file string, f *findings) *yaml.Node {
 	if len(data) > maxFileSize {
 		f.errorAt(place{line: 1}, "", codeTooLarge, "check that this is the topology file",
@@ -48,7 +48,6 @@ func document(data []byte, file string, f *findings) *yaml.Node {
 	return root(&doc)
 }
 
-// name returns the name of the file for messages.
 func name(file string) string {
 	if file == "" {
 		return "the topology"

@@ -5,31 +5,30 @@ import (
 	"slices"
 )
 
-// Term is what a cluster's Lease says in addition to which run has it: which clusters decide about that, and the number of the run.
+// Term is what a cluster's Lease stores besides its holder: the run's epoch and the lock quorum.
 type Term struct {
-	// Epoch grows with every run, so that an older one that wakes up late can be distinguished from the present one. 0: not recorded.
+	// Epoch increases with every run, so that the writes of a stale run can be fenced. It is 0 if not recorded.
 	Epoch      int        `json:"epoch,omitempty"`
 	Electorate Electorate `json:"electorate,omitzero"`
 }
 
-// EpochAnnotation marks a StatefulSet as belonging to a run.
+// EpochAnnotation stores the epoch of the last run that fenced a StatefulSet.
 const EpochAnnotation = "quorate.dev/epoch"
 
-// Electorate has the clusters whose Leases decide who may run: the run that has most of them. Any two majorities have a cluster
-// in common, so two runs can never have one at the same time, and a region may be silent.
+// Electorate is the set of clusters whose Leases form the deployment lock: a run needs a majority of them. Any two majorities intersect,
+// so only one run can hold the lock, even while a region is unreachable.
 //
-// It changes in two moves, as in Raft (Ongaro and Ousterhout 2014, §6). The first names both the new voters and the former
-// ones, and from then on a run needs a majority of both. Once a majority of both knows that, the second move names only the new
-// ones.
+// The set changes in two transitions, like Raft's joint consensus (Ongaro and Ousterhout 2014, §6). The first lists both the new and the
+// previous voters, and a run then needs a majority of each. Once a majority of each has stored it, the second lists only the new voters.
 type Electorate struct {
 	Epoch   int      `json:"epoch,omitempty"`   // of the run that set it; 0: not set by a run
-	Version int      `json:"version,omitempty"` // grows with each move of that run
+	Version int      `json:"version,omitempty"` // increases with each transition in that run
 	Voters  []string `json:"voters,omitempty"`  // sorted
-	Former  []string `json:"former,omitempty"`  // the previous voters, while it changes
+	Former  []string `json:"former,omitempty"`  // the previous voters, during joint consensus
 }
 
-// Voters returns the clusters that should have a vote according to the topology, sorted: the first cluster of each region, so
-// that a lost region costs only one vote. A cluster that leaves has none.
+// Voters returns the sorted clusters that should be in the lock quorum: the first cluster of each region, so that a region outage costs
+// only one vote. Clusters that are being removed have no vote.
 func Voters(t *Topology) []string {
 	return Staying(t).firstClusterPerRegion(func(string) bool { return true })
 }
@@ -46,7 +45,8 @@ func (t *Topology) firstClusterPerRegion(counts func(cluster string) bool) []str
 	return out
 }
 
-// TermNow returns what is known about former runs. It reads both the Leases and the records, since a Lease may have been deleted.
+// TermNow returns the latest epoch and lock quorum. It reads the state ConfigMaps and StatefulSets as well as the Leases, because a Lease
+// may have been deleted.
 func TermNow(t *Topology, states []ClusterState) Term {
 	var epochs []int
 	for _, s := range states {
@@ -62,9 +62,8 @@ func TermNow(t *Topology, states []ClusterState) Term {
 	return Term{Epoch: LatestEpoch(epochs), Electorate: ElectorateNow(t, states)}
 }
 
-// ElectorateNow returns the newest electorate in any Lease, even if it may be wrong: StandingNow decides which one counts. If
-// no Lease has any, no run has set one yet, and it is made from the recorded clusters: one of each region in which the
-// deployment is known to be. Without a record the topology decides.
+// ElectorateNow returns the newest lock quorum in any Lease, without verifying it (see ObservedLockQuorum). If no run has set one, it
+// returns one recorded cluster per region, or the topology's voters if no cluster is recorded.
 func ElectorateNow(t *Topology, states []ClusterState) Electorate {
 	newest := Electorate{}
 	for _, s := range states {
@@ -84,8 +83,7 @@ func ElectorateNow(t *Topology, states []ClusterState) Electorate {
 	return Electorate{Voters: t.firstClusterPerRegion(func(cluster string) bool { return len(recorded) == 0 || recorded[cluster] })}
 }
 
-// Newest returns the one of two electorates that counts. Runs that died may have left several, each in a few clusters: then
-// that of the latest run counts.
+// Newest returns the lock quorum with the higher epoch and version. Crashed runs may have left different ones in different clusters.
 func (e Electorate) Newest(other Electorate) Electorate {
 	if cmp.Or(cmp.Compare(other.Epoch, e.Epoch), cmp.Compare(other.Version, e.Version)) > 0 {
 		return other
@@ -93,20 +91,19 @@ func (e Electorate) Newest(other Electorate) Electorate {
 	return e
 }
 
-// Named returns the same electorate, set again by the run with this epoch. Until most clusters have it from the present run, an
-// older one may still reappear.
+// Named returns the same lock quorum, set again by the run with this epoch. Until a majority stores it, an older one may still reappear.
 func (e Electorate) Named(epoch int) Electorate {
 	e.Epoch, e.Version = epoch, 1
 	return e
 }
 
-// Carries reports whether the clusters for which has returns true are a majority of the voters, and while the electorate
-// changes also a majority of the former voters.
+// Carries reports whether the clusters for which has returns true are a majority of the voters and, during joint consensus, of the
+// previous voters.
 func (e Electorate) Carries(has func(cluster string) bool) bool {
 	return majority(e.Voters, has) && (len(e.Former) == 0 || majority(e.Former, has))
 }
 
-// Needed returns how many of the voters a run needs.
+// Needed returns the number of voters that a run needs.
 func (e Electorate) Needed() int { return len(e.Voters)/2 + 1 }
 
 func majority(voters []string, has func(string) bool) bool {
@@ -119,7 +116,7 @@ func majority(voters []string, has func(string) bool) bool {
 	return n > len(voters)/2
 }
 
-// Without returns the electorate without clusters that people have given up for a while, so that the others decide alone.
+// Without returns the lock quorum without the clusters that the user has temporarily excluded.
 func (e Electorate) Without(clusters []string) Electorate {
 	gone := func(cluster string) bool { return slices.Contains(clusters, cluster) }
 	e.Voters = slices.DeleteFunc(slices.Clone(e.Voters), gone)
@@ -127,11 +124,11 @@ func (e Electorate) Without(clusters []string) Electorate {
 	return e
 }
 
-// Toward returns the next move towards other voters. done reports whether none is needed.
+// Toward returns the next lock quorum on the way to the given voters. done is true if no transition is needed.
 func (e Electorate) Toward(voters []string) (next Electorate, done bool) {
 	switch {
 	case len(e.Former) > 0:
-		return Electorate{Epoch: e.Epoch, Version: e.Version + 1, Voters: e.Voters}, false // a change that was begun is completed first
+		return Electorate{Epoch: e.Epoch, Version: e.Version + 1, Voters: e.Voters}, false // finish the pending change first
 	case slices.Equal(e.Voters, voters):
 		return e, true
 	}

@@ -13,7 +13,7 @@ const (
 	inContainer   = "spec: {containers: [{name: " + containerPlaceholder + ", %s}]}"
 )
 
-// containerPlaceholder stands for the database container's name until the whole topology is decoded (nameContainerInHints).
+// containerPlaceholder stands for the database container's name until the whole topology is decoded (see fillContainerNameInHints).
 const containerPlaceholder = "DATABASE-CONTAINER"
 
 // podTemplatePatches returns the patch of the pod template for each manifest field, and for the names that Helm charts use for it.

@@ -1,8 +1,7 @@
 package regions
 
-// HoldsData reports whether the database is known to have data: a record says that it was initialised or installed, or some
-// replica serves already. In a static cluster a member may be ready before there is a database, so there a majority of the
-// declared replicas has to be ready.
+// HoldsData reports whether the database is known to have data: it is recorded as initialised or installed, or a replica is up. If the
+// database uses a member list, a member can be ready before bootstrap, so a majority of the declared replicas must be up.
 func HoldsData(t *Topology, states []ClusterState) bool {
 	ready := 0
 	for _, s := range states {
@@ -21,15 +20,14 @@ func HoldsData(t *Topology, states []ClusterState) bool {
 	return ready > 0
 }
 
-// DeclaresMembers reports whether the database's members are exactly the declared replicas, from the first start of any of them
-// on: a static cluster, in which each member gets the list of all. A replica that was never created is a member that is down.
+// DeclaresMembers reports whether the members are exactly the declared replicas, because each starts with a fixed list of all. A replica
+// that was never created then counts as a member that is down.
 func (t *Topology) DeclaresMembers() bool { return t.ListsMembers() && !t.RunsListMembers() }
 
-// Emptied reports whether a cluster had replicas before and has nothing now: the database has data, the record of another
-// cluster says that this one is part of the deployment, and it answers without any record, StatefulSet, pod or volume claim of
-// its own. Its declared replicas are members that are down, since the database still counts on them.
+// Emptied reports whether a cluster has lost all objects of the deployment: the database has data, and another cluster's state ConfigMap
+// lists this cluster, but it has no state ConfigMap, StatefulSet, pod or PVC. Its declared replicas count as members that are down.
 //
-// A cluster that a run adds gets its own record first. If it looks the same all the same, it is safe to treat it as emptied.
+// A run writes a new cluster's own state ConfigMap first. If a new cluster still looks emptied, treating it so is safe.
 func Emptied(t *Topology, cluster string, states []ClusterState) bool {
 	pinned, empty := false, false
 	for _, s := range states {

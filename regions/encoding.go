@@ -11,8 +11,8 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// InUTF8 returns a text in UTF-8 without byte order marks, since most readers look for the ends of documents or blocks before
-// they consider the encoding. Text in that form is returned as it is, and so is text whose encoding cannot be determined.
+// InUTF8 converts text to UTF-8 without byte order marks, because most parsers split documents or blocks before they consider the
+// encoding. Text in an unrecognised encoding is returned unchanged.
 func InUTF8(data []byte) []byte {
 	data = withoutMarks(DetectEncoding(data).Decode(data))
 	if !bytes.Contains(data, []byte("\n")) { // lines may end with only a carriage return (section 5.4)
@@ -30,7 +30,6 @@ type Encoding struct {
 	}
 }
 
-// The widths of UTF-16 and UTF-32.
 const utf16Width, utf32Width = 2, 4
 
 // DetectEncoding recognizes an encoding by its byte order mark, or by the zero bytes of the first character (YAML 1.2.2, section 5.2).
@@ -54,7 +53,6 @@ func DetectEncoding(data []byte) Encoding {
 // String returns the name of the encoding, such as UTF-16.
 func (e Encoding) String() string { return "UTF-" + strconv.Itoa(8*max(1, e.width)) }
 
-// unit returns the first code unit of data.
 func (e Encoding) unit(data []byte) rune {
 	if e.width == utf16Width {
 		return rune(e.order.Uint16(data))
@@ -99,7 +97,7 @@ func (e Encoding) Encode(text []byte) []byte {
 	return data
 }
 
-// withoutMarks removes byte order marks: one at the beginning, and one wherever another file was appended.
+// withoutMarks removes the marks at the start of the text and of any line, where files were concatenated.
 func withoutMarks(text []byte) []byte {
 	if !bytes.Contains(text, []byte(byteOrderMark)) {
 		return text

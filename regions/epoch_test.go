@@ -7,7 +7,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// One cluster that reports a number which no run can have had stops nobody, and nobody continues counting from it.
 func TestLatestEpoch(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -5,20 +5,19 @@ import (
 	"time"
 )
 
-// Evacuation is the latest statement on whether the replicas of a cluster have to stay away.
+// Evacuation records that a cluster was evacuated or restored.
 type Evacuation struct {
 	On bool      `json:"on"`
-	By string    `json:"by"` // the run that said so
+	By string    `json:"by"` // the run that recorded it
 	At time.Time `json:"at"`
-	// Until is when the evacuation ends by itself, like that of a drill; zero: never.
+	// Until is when the evacuation expires, as that of a drill does; zero means never.
 	Until time.Time `json:"until,omitzero"`
 
-	// Doubt says which records have the evacuation and which do not, if too few have it (Votes.Hear). It is empty if most
-	// agree, and is never recorded.
+	// Doubt describes which clusters recorded the evacuation, if they are not a majority (StateQuorum.MajorityView). It is never stored.
 	Doubt string `json:"-"`
 }
 
-// word identifies what was said, so that it can be compared; empty: the replicas may be there.
+// word identifies the evacuation when clusters are compared. It is empty if the cluster is not evacuated.
 func (e Evacuation) word() string {
 	if !e.On {
 		return ""
@@ -26,8 +25,8 @@ func (e Evacuation) word() string {
 	return e.By + " " + e.Until.UTC().Format(time.RFC3339Nano)
 }
 
-// EvacuationOf returns the evacuation of a cluster that is in force, or false if there is none. The records of several clusters
-// may differ, because one was silent meanwhile: the newest one counts.
+// EvacuationOf returns a cluster's newest evacuation entry, and whether it is in effect. The entries can differ if a cluster was
+// unreachable for a time.
 func EvacuationOf(cluster string, now time.Time, records iter.Seq[map[string]Evacuation]) (Evacuation, bool) {
 	var newest Evacuation
 	for record := range records {

@@ -8,7 +8,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// The newest statement about a cluster counts, whichever cluster has it, and some evacuations end by themselves.
 func TestEvacuationOf(t *testing.T) {
 	t.Parallel()
 	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
@@ -30,7 +29,6 @@ func TestEvacuationOf(t *testing.T) {
 	}
 }
 
-// A cluster remembers the latest drills, each once. All clusters together list the latest first.
 func TestKnownDrills(t *testing.T) {
 	t.Parallel()
 	drill := func(n int) DrillRecord { return DrillRecord{Run: string(rune('a' + n)), Began: time.Unix(int64(n), 0)} }

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Five voters in three regions survive the loss of a region when nothing is down, and the loss of a zone while one replica restarts.
+// Five voters in three regions tolerate the loss of a region in steady state, and the loss of a zone while one replica restarts.
 func ExampleLayout_WorstExposure() {
 	layout := regions.Layout{Model: regions.ModelRanges, Voters: 5, Promise: regions.FailureRegion}
 	for _, region := range []string{"us-east1", "us-west1", "europe-west1"} {

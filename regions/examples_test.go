@@ -5,7 +5,6 @@ import (
 	"testing"
 )
 
-// TestExamples: every topology that the documentation shows is valid.
 func TestExamples(t *testing.T) {
 	files, err := filepath.Glob("../docs/examples/*/topology.yaml")
 	if err != nil || len(files) == 0 {

@@ -5,34 +5,33 @@ import (
 	"slices"
 )
 
-// Membership has the members of a deployment as they were seen, and which of them do not serve. It says what may fail now: to a
-// plan before each of its steps, to the status, and to a run right before it takes a replica down.
+// Membership is the observed members of a deployment, and which of them are down. Plans, the status and the guard all compute the current
+// fault tolerance from it.
 type Membership struct {
 	Layout Layout
 	Down   map[ReplicaID]bool
 }
 
-// Unasked says how to count members that no StatefulSet asks for any more, although their pod or volume still exists.
+// Unasked controls how to count replicas that no StatefulSet includes any more, but whose pod or PVC still exists.
 type Unasked int
 
 const (
-	// UnaskedStay counts them as members that serve as long as their pods do: their volumes contain votes, and a plan brings them back.
+	// UnaskedStay counts them as members that are up while their pods are: their volumes still hold votes, and a plan restores them.
 	UnaskedStay Unasked = iota
-	// UnaskedLeave does not count on any of them, since their controllers may delete them at any moment. A database that places
-	// its voters itself has moved them elsewhere: a run checks its health before it takes a replica down. In a static cluster
-	// their votes remain, so they count as down.
+	// UnaskedLeave relies on none of them, because the controller may delete their pods at any time. A database that places its own
+	// voters has moved them elsewhere, which the health check before a disruption verifies. With a member list their votes remain, so
+	// they count as down.
 	UnaskedLeave
 )
 
-// MembersNow takes the members with their zones and nodes from what was seen (LiveLayout). states are those of the clusters
-// that answered. A member is down unless its pod was seen to serve, whatever the reason: its pod or its StatefulSet may be
-// gone, or its cluster may be silent or emptied.
+// MembersNow returns the members of LiveLayout, given the states of the reachable clusters. A member is down unless its pod was observed
+// to be up, even if the reason is a missing StatefulSet or an unreachable or emptied cluster.
 func MembersNow(t *Topology, states []ClusterState, unasked Unasked) Membership {
 	serves, asked := map[ReplicaID]bool{}, map[ReplicaID]bool{}
 	for _, s := range states {
 		for _, pod := range s.Pods {
 			serves[pod.ID] = pod.Up()
-			asked[pod.ID] = pod.Loose != nil // no controller ends it
+			asked[pod.ID] = pod.Loose != nil // no controller will delete an orphaned pod
 		}
 		for _, set := range s.StatefulSets {
 			for ordinal := range set.Replicas {
@@ -55,12 +54,12 @@ func MembersNow(t *Topology, states []ClusterState, unasked Unasked) Membership 
 	return now
 }
 
-// Departures are the replicas that a run takes out, each with whether its member is gone by now.
+// Departures maps each replica that a run removes to whether it has already left the database.
 type Departures map[ReplicaID]bool
 
-// Moved returns the membership as people are shown it while replicas come and go; no step decides by it. A member without a vote,
-// and one that has left, does not count. In a database that moves its data away first, one that is leaving votes as long as it runs,
-// although it is not ready. known is for states without records, as a watch gives them.
+// Moved adjusts the membership for display during membership changes; no step may decide by it. Non-voting and removed members are
+// omitted. In model ranges, a decommissioning member votes while it runs, even though it is not ready. known supplements states from a
+// watch, which have no state ConfigMap.
 func (m Membership) Moved(states []ClusterState, known Departures) Membership {
 	out := Membership{Layout: m.Layout, Down: maps.Clone(m.Down)}
 	for _, state := range states {
@@ -83,19 +82,19 @@ func (m Membership) Moved(states []ClusterState, known Departures) Membership {
 	return out
 }
 
-// outside reports whether a replica that joins, leaves or is replaced is known to have no vote.
+// outside reports whether the replica is known to have no vote.
 func (m Move) outside(state ClusterState, model Model) bool {
 	switch {
 	case m.Kind == MoveReplaced && (model != ModelQuorumGroup || state.Members == nil):
-		return false // it is missed until it is back, unless the database counts one voter less
+		return false // it counts as down until it returns, unless the database has dropped its vote
 	case state.Members == nil:
-		return len(m.Disks) > 0 // they are given up only once the member is gone
+		return len(m.Disks) > 0 // volumes are released only after the member has left
 	}
 	return !slices.ContainsFunc(slices.Concat(state.Members.Of(m.Replica), state.Members.Among(m.Members)),
 		func(member DatabaseMember) bool { return !member.Learner })
 }
 
-// Exposure returns what may fail while the given replicas are down, in addition to those that are down already.
+// Exposure returns the fault tolerance if the given replicas were down too.
 func (m Membership) Exposure(also ...ReplicaID) Exposure {
 	down := maps.Clone(m.Down)
 	for _, id := range also {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// sight is a small deployment as some of its clusters show it, with the truth about each replica. The truth is written down
-// while the clusters are drawn, without using any rule of this package.
+// sight is a small deployment's observed states, with the ground truth for each replica. The ground truth is recorded during generation,
+// independently of this package's logic.
 type sight struct {
 	topology *Topology
 	states   []ClusterState
@@ -17,13 +17,13 @@ type sight struct {
 
 type truth struct {
 	member Member
-	exists bool // it is a member
+	exists bool
 	serves bool
-	asked  bool // a StatefulSet has it
+	asked  bool // its StatefulSet includes it
 }
 
-// drawSight draws up to three regions of one cluster each: whole, half installed, scaled by hand,
-// with volumes or pods left over, emptied, or silent.
+// drawSight generates up to three single-cluster regions: complete, partly installed, scaled manually, with leftover PVCs or pods,
+// emptied, or unreachable.
 func drawSight(rng *rand.Rand) sight {
 	t := &Topology{Metadata: Metadata{Name: "db"}}
 	t.Spec.Profile, t.Spec.Survive.Model, t.Spec.Survive.Voters = "cockroachdb", ModelRanges, 1+rng.IntN(5)
@@ -40,7 +40,7 @@ func drawSight(rng *rand.Rand) sight {
 		record.Clusters[c.Name] = "uid"
 	}
 	out := sight{topology: t}
-	silent, emptied := rng.IntN(6), rng.IntN(8) // the index of a cluster, or beyond them
+	silent, emptied := rng.IntN(6), rng.IntN(8) // a cluster index, or out of range for none
 	for i, region := range t.Spec.Regions {
 		c := region.Clusters[0]
 		switch {
@@ -50,7 +50,7 @@ func drawSight(rng *rand.Rand) sight {
 			out.states = append(out.states, ClusterState{Cluster: c.Name})
 			others := len(t.Spec.Regions) - 1
 			if others > 1 || others == 1 && silent >= len(t.Spec.Regions) || t.DeclaresMembers() {
-				out.lose(region) // the record of another cluster tells, or the list of all members
+				out.lose(region) // known from another cluster's state ConfigMap, or from the static member list
 			}
 		default:
 			state := ClusterState{Cluster: c.Name, Record: record}
@@ -61,7 +61,7 @@ func drawSight(rng *rand.Rand) sight {
 	return out
 }
 
-// lose makes every declared replica of a region a member that is down.
+// lose adds every declared replica of a region as a member that is down.
 func (s *sight) lose(region Region) {
 	c := region.Clusters[0]
 	for ordinal := range c.Replicas {
@@ -71,7 +71,7 @@ func (s *sight) lose(region Region) {
 	}
 }
 
-// draw gives a cluster a StatefulSet of any size, pods and volumes.
+// draw gives a cluster a StatefulSet of random size, and random pods and PVCs.
 func (s *sight) draw(rng *rand.Rand, region Region, state *ClusterState) {
 	c, replicas := region.Clusters[0], rng.IntN(4)
 	state.StatefulSets = []StatefulSetState{{Name: "db", Replicas: replicas}}
@@ -96,7 +96,7 @@ func (s *sight) draw(rng *rand.Rand, region Region, state *ClusterState) {
 	}
 }
 
-// layout returns the real members, and those that are down, also included.
+// layout returns the true members, and those that are down, including alsoDown.
 func (s *sight) layout(unasked Unasked, also []ReplicaID) (l Layout, down set) {
 	survive := s.topology.Spec.Survive
 	l = Layout{Model: survive.Model, Voters: survive.Voters, Promise: survive.Failure}
@@ -113,8 +113,6 @@ func (s *sight) layout(unasked Unasked, also []ReplicaID) (l Layout, down set) {
 	return l, down
 }
 
-// TestExposureIsWhatEnumerationSays: whatever is seen, the exposure is that of the worst placement of voters on the existing
-// members, with those down that do not serve.
 func TestExposureIsWhatEnumerationSays(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for n := range 10_000 {

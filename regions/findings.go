@@ -9,17 +9,17 @@ import (
 	"unicode"
 )
 
-// place is where a value was written.
+// place is the position of a value in the topology file.
 type place struct {
 	line, column int
-	written      bool   // false: the key has no value (null)
-	unfilled     string // what another tool should have filled in
+	written      bool   // false for null
+	unfilled     string // describes an unresolved placeholder or encrypted value
 }
 
-// findings collects problems, and gives each the line of its path.
+// findings collects problems, and assigns each the line of its path.
 type findings struct {
-	places map[string]place // path → where it was written
-	broken map[string]bool  // paths whose value could not be decoded
+	places map[string]place // by path
+	broken map[string]bool
 	items  []found
 }
 
@@ -35,7 +35,7 @@ func newFindings() *findings {
 // written reports whether the file has a value at the path, decodable or not.
 func (f *findings) written(path string) bool { return f.places[path].written }
 
-// placeOf returns where the path was written, or else the place of the closest field around it.
+// placeOf returns the position of the path, or else of its closest ancestor.
 func (f *findings) placeOf(path string) place {
 	for path != "" {
 		if p, ok := f.places[path]; ok {
@@ -46,8 +46,7 @@ func (f *findings) placeOf(path string) place {
 	return place{line: 1, column: 1}
 }
 
-// isBroken reports whether the path, or a field around it, could not be decoded. Its value is then not what the author wrote,
-// and judging it would mislead.
+// isBroken reports whether the path or an ancestor could not be decoded. Validating its zero value would mislead.
 func (f *findings) isBroken(path string) bool {
 	for path != "" {
 		if f.broken[path] {
@@ -58,7 +57,7 @@ func (f *findings) isBroken(path string) bool {
 	return false
 }
 
-// errorAt records an error at the given place, whatever happened to its path.
+// errorAt reports an error at the given position, even if the path is undecodable.
 func (f *findings) errorAt(where place, path, code, hint, format string, args ...any) {
 	p := Problem{Severity: SeverityError, Code: code, Path: path, Message: fmt.Sprintf(format, args...), Hint: hint}
 	f.add(where, p)
@@ -72,7 +71,7 @@ func (f *findings) add(where place, p Problem) {
 	f.items = append(f.items, found{p, where.column})
 }
 
-// errorf records an error at the path, unless the path is broken already.
+// errorf reports an error at the path, unless the path is undecodable.
 func (f *findings) errorf(path, code, hint, format string, args ...any) {
 	f.record(SeverityError, path, code, hint, fmt.Sprintf(format, args...))
 }
@@ -92,12 +91,12 @@ func (f *findings) record(severity Severity, path, code, hint, message string) {
 	f.add(f.placeOf(path), Problem{Severity: severity, Code: code, Path: path, Message: message, Hint: hint})
 }
 
-// has reports whether an error with one of the codes was found.
+// has reports whether a problem with one of the codes was found.
 func (f *findings) has(codes ...string) bool {
 	return slices.ContainsFunc(f.items, func(i found) bool { return slices.Contains(codes, i.Code) })
 }
 
-// sorted returns the problems in the order of the file.
+// sorted returns the problems in file order.
 func (f *findings) sorted() Problems {
 	items := slices.Clone(f.items)
 	slices.SortStableFunc(items, func(a, b found) int {
@@ -110,7 +109,7 @@ func (f *findings) sorted() Problems {
 	return out
 }
 
-// field returns the path of a field of path. Unusual names are quoted.
+// field appends a field name to a path, quoting unusual names.
 func field(path, name string) string {
 	plain := func(r rune) bool { return r == '-' || r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return !plain(r) }) {
@@ -122,10 +121,8 @@ func field(path, name string) string {
 	return path + "." + name
 }
 
-// item returns the path of the i-th item of path, from 0.
 func item(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
-// parent removes the last field or index from a path.
 func parent(path string) string {
 	if strings.HasSuffix(path, `"]`) {
 		// A quoted key may contain any character; it begins at the last unescaped [".
@@ -134,7 +131,7 @@ func parent(path string) string {
 	return path[:max(0, strings.LastIndexAny(path, ".["))]
 }
 
-// brokenUnder reports whether anything at or below the path could not be decoded.
+// brokenUnder reports whether the path, an ancestor or a descendant could not be decoded.
 func (f *findings) brokenUnder(path string) bool {
 	for broken := range f.broken {
 		for at := broken; at != ""; at = parent(at) {

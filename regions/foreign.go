@@ -6,10 +6,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// topologyHint is the advice about a file that is not a topology.
 const topologyHint = "check that this is your topology file; a topology starts with apiVersion: " + APIVersion + " and kind: " + Kind
 
-// header is what a document says about itself; empty: nothing.
+// header is a document's apiVersion and kind; either may be empty.
 type header struct {
 	apiVersion, kind string
 	kindAt           place
@@ -33,8 +32,8 @@ func headerOf(n *yaml.Node) header {
 	return h
 }
 
-// isForeign reports whether a document is of another kind, such as a manifest or a kubeconfig. One of our apiVersion and our
-// kind is enough for a topology, since a typing error in the other must not hide the remaining problems.
+// isForeign reports whether a document is something else, such as a manifest or a kubeconfig. A matching API group or kind is enough for
+// a topology, so that a typo in the other does not hide the remaining problems.
 func isForeign(n *yaml.Node) bool {
 	if n.Kind != yaml.MappingNode {
 		return false
@@ -44,7 +43,7 @@ func isForeign(n *yaml.Node) bool {
 	return !strings.HasPrefix(h.apiVersion, group+"/") && !strings.EqualFold(h.kind, Kind)
 }
 
-// foreign records only what the file is instead: what it lacks as a topology does not matter.
+// foreign reports only what the file is, not the topology fields that it lacks.
 func (f *findings) foreign(n *yaml.Node, file string) {
 	h := headerOf(n)
 	code, says := codeUnknownKind, "its kind is "+shorten(h.kind)

@@ -8,8 +8,6 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// TestForeignFiles: if a file is not a topology, the only problem is that, with what the file is instead. The fields that it
-// lacks would hide this.
 func TestForeignFiles(t *testing.T) {
 	const topology = "apiVersion: quorate.dev/v1alpha1\nkind: Topology\n"
 	var said strings.Builder
@@ -37,7 +35,6 @@ func TestForeignFiles(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-foreign.golden")
 }
 
-// TestAlmostTopology: an error in apiVersion or kind does not keep the other problems from being found.
 func TestAlmostTopology(t *testing.T) {
 	for _, text := range []string{
 		"kind: Topology\n", "kind: topology\n", "apiVersion: quorate.dev/v1alpha1\n", "apiVersion: quorate.dev/v1alpha1\nkind: Topolgy\n",

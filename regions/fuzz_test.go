@@ -10,8 +10,7 @@ import (
 	"testing"
 )
 
-// FuzzParse shows that Parse never panics, is deterministic, reports problems in the order of the file and with documented
-// codes, and that a topology which it accepts can be computed with.
+// FuzzParse checks that Parse never panics, is deterministic, reports documented codes in file order, and accepts only usable topologies.
 func FuzzParse(f *testing.F) {
 	for _, dir := range []string{"good", "bad"} {
 		files, err := filepath.Glob(filepath.Join("testdata", dir, "*.yaml"))
@@ -57,7 +56,6 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// usable checks what is true of every valid topology.
 func usable(t *testing.T, topology *Topology) {
 	s := topology.Spec
 	if n := len(topology.Replicas()); n < 1 || n > maxTotalReplicas || len(Slots(topology, nil)) != seedSlots {

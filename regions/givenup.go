@@ -6,30 +6,31 @@ import (
 	"time"
 )
 
-// GivenUp is a disk that no replica is to use again. A StatefulSet mounts whichever claim has its pod's name, so the disk's volume
-// gets a claim with another one (KeptName).
+// GivenUp is a volume that no replica may use again. A StatefulSet mounts any PVC named after its pod, so the PV is rebound to a PVC with
+// a different name (RetainedPVCName).
 type GivenUp struct {
 	Replica ReplicaID `json:"replica"`
 	Claim   string    `json:"claim"`
-	UID     string    `json:"uid"`              // of the claim
-	Volume  string    `json:"volume,omitempty"` // empty: the claim has none, so that there is nothing to keep
+	UID     string    `json:"uid"`              // of the PVC
+	Volume  string    `json:"volume,omitempty"` // the PV; empty if the PVC is unbound, so there is nothing to retain
 	Since   time.Time `json:"since,omitzero"`
 }
 
-// KeptName returns the name of the claim that keeps the disk. Its last part is no number, so no StatefulSet has such a claim.
+// KeptName returns the name of the PVC that retains the volume. It does not end in an ordinal, so no StatefulSet can mount it.
 func (g GivenUp) KeptName() string {
 	const shown = 8
 	uid := strings.ReplaceAll(g.UID, "-", "")
 	return "kept-" + g.Claim + "-v" + uid[max(0, len(uid)-shown):]
 }
 
-// OfItsReplica reports whether the claim has the name of a claim of the disk's replica, in one of these pools. A record may say anything.
+// OfItsReplica reports whether the PVC's name belongs to the volume's replica, in one of these pools. The state ConfigMap is untrusted
+// input.
 func (g GivenUp) OfItsReplica(pools []string) bool {
 	pool, ordinal, ok := ClaimReplica(g.Claim, pools)
 	return ok && g.UID != "" && pool == g.Replica.Pool && ordinal == g.Replica.Ordinal
 }
 
-// DisksOf returns the disks of a replica, as they would be given up now.
+// DisksOf returns a replica's volumes, as they would be released now.
 func DisksOf(state ClusterState, id ReplicaID, now time.Time) []GivenUp {
 	var out []GivenUp
 	for _, c := range state.Claims {
@@ -40,7 +41,7 @@ func DisksOf(state ClusterState, id ReplicaID, now time.Time) []GivenUp {
 	return out
 }
 
-// In returns the disk's claim as it is now; nil if it is gone. Another claim may have its name by then.
+// In returns the volume's PVC, or nil if it is gone. It compares the UID, because another PVC may have taken the name.
 func (g GivenUp) In(state ClusterState) *ClaimState {
 	if i := slices.IndexFunc(state.Claims, func(c ClaimState) bool { return c.Name == g.Claim && c.UID == g.UID }); i >= 0 {
 		return &state.Claims[i]
@@ -48,28 +49,29 @@ func (g GivenUp) In(state ClusterState) *ClaimState {
 	return nil
 }
 
-// KeptDisk is a disk that was given up and is still there.
+// KeptDisk is a released volume that still exists.
 type KeptDisk struct {
 	Claim   string
 	UID     string
-	Replica ReplicaID // whose it was
+	Replica ReplicaID // the replica that used it
 	Since   time.Time
 	Size    string
 	Volume  string
-	// Reclaim is the reclaim policy that its volume gets back when it is deleted; empty: not known.
+	// Reclaim is the reclaim policy that is restored when the volume is deleted; empty if unknown.
 	Reclaim string
-	// Left: its claim still has the replica's name, since volumes could not be changed. The StatefulSet would start a pod with it.
+	// Left is true if the PVC still has the replica's name, because PVs could not be modified. The StatefulSet would start a pod with it.
 	Left bool
-	// Terminating: its claim is being deleted.
+	// Terminating is true if the PVC is being deleted.
 	Terminating bool
-	// Unbound: the PV has no PVC. Claim is the name that its kept PVC would have, and UID that of the replica's original PVC.
+	// Unbound is true if the PV has no PVC. Claim is then the name that its retained PVC would have, and UID that of the replica's
+	// original PVC.
 	Unbound bool
-	// Unverified: only the state ConfigMap names it, and the PV could not be read.
+	// Unverified is true if only the state ConfigMap lists the PV, and it could not be read.
 	Unverified bool
 }
 
-// SetAsideLeft moves the claims that the record says were given up under their own names from Claims to Kept: their replicas are no
-// members any more. Whoever observes a cluster calls it once the record is read.
+// SetAsideLeft moves the PVCs that were retained under their original names from Claims to Kept, because their replicas are no longer
+// members. Call it after reading the state ConfigMap.
 func (s *ClusterState) SetAsideLeft() {
 	for _, disk := range s.Record.Left {
 		c := disk.In(*s)
@@ -84,7 +86,7 @@ func (s *ClusterState) SetAsideLeft() {
 	}
 }
 
-// LostDisk says why no pod of a replica can start with its disk again; empty if nothing like that is known.
+// LostDisk returns why a replica's pod can never start with its volume again, or "".
 func LostDisk(state ClusterState, id ReplicaID) string {
 	for _, c := range state.Claims {
 		switch {

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A lost claim still names its volume, and is only given up as the claim of that volume.
 func TestALostDiskKeepsItsVolumesName(t *testing.T) {
 	state := regions.ClusterState{Cluster: "use1", Claims: []regions.ClaimState{{Name: "data-bank-0", Phase: "Lost", Volume: "gone"}}}
 	disks := regions.DisksOf(state, regions.ReplicaID{Cluster: "use1", Pool: "bank"}, time.Time{})

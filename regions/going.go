@@ -2,19 +2,18 @@ package regions
 
 import "slices"
 
-// Retain is the reclaim policy of volumes that outlive their claims.
+// Retain is the reclaim policy of PVs that outlive their PVCs.
 const Retain = "Retain"
 
-// Lost reports whether the claim's volume is gone, so that no new pod with this claim can start.
+// Lost reports whether the PVC's PV is gone, so that no new pod can start with it.
 func (c ClaimState) Lost() bool { return c.Phase == "Lost" }
 
-// Kept reports whether the claim's volume is known to outlive the claim.
+// Kept reports whether the PV is known to outlive the PVC.
 func (c ClaimState) Kept() bool { return c.Reclaim == Retain }
 
-// GoingClaims returns the volume claims that a replica would not find again if its pod ended now. Kubernetes delays the
-// deletion of a claim as long as a pod uses it (finalizer kubernetes.io/pvc-protection): the pod runs on, and its disk goes
-// when it ends, for whatever reason. If a claim's volume is lost, the next pod cannot start. If the pod has ended already, or
-// is about to, there is nothing left to lose.
+// GoingClaims returns the terminating or lost PVCs that a replica would lose if its pod terminated now. The finalizer
+// kubernetes.io/pvc-protection delays a PVC's deletion only while a pod uses it, and a new pod cannot start with a lost PV. The result is
+// empty if the pod is already gone or terminating.
 func GoingClaims(state ClusterState, id ReplicaID) []ClaimState {
 	i := slices.IndexFunc(state.Pods, func(p PodState) bool { return p.ID == id })
 	if i < 0 || state.Pods[i].Terminating {
@@ -29,8 +28,8 @@ func GoingClaims(state ClusterState, id ReplicaID) []ClaimState {
 	return out
 }
 
-// KeepsEnding reports whether the pod's container ends again and again without serving. The kubelet says CrashLoopBackOff only for a part
-// of the time between two starts.
+// KeepsEnding reports whether the container keeps restarting without becoming ready. The kubelet reports CrashLoopBackOff only for part
+// of the time between restarts.
 func (p PodState) KeepsEnding() bool {
 	return p.Waiting == "CrashLoopBackOff" || p.Running() && !p.Ready && p.Restarts > 1
 }

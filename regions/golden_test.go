@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// TestManyProblems shows the whole report of a file with many errors, as text and as JSON: every problem once, in the order of the file.
+// Every problem must appear once, in file order, as text and as JSON.
 func TestManyProblems(t *testing.T) {
 	_, problems := Parse(readFile(t, "testdata/bad/many.yaml"), "many.yaml")
 	encoded, err := json.MarshalIndent(problems, "", "  ")

@@ -2,20 +2,20 @@ package regions
 
 import "strings"
 
-// NameServerAccount returns the name of the ServiceAccount with which the name server of one cluster, the holder, watches
-// another cluster. Names of deployments and clusters have no dots, so these names are unique.
+// NameServerAccount returns the name of the ServiceAccount with which the DNS server of the holder cluster watches another cluster.
+// Deployment and cluster names contain no dots, so the name is unique.
 func NameServerAccount(deployment, holder string) string {
 	return NameServerName(deployment) + "." + holder
 }
 
-// HolderOf returns the cluster whose name server uses this ServiceAccount alone. It returns false for other accounts, such as
-// the one that all clusters shared.
+// HolderOf returns the cluster whose DNS server uses this ServiceAccount exclusively. It returns false for other accounts, such as the
+// legacy shared one.
 func HolderOf(deployment, account string) (holder string, own bool) {
 	return strings.CutPrefix(account, NameServerName(deployment)+".")
 }
 
-// HolderObjects returns the ServiceAccount of a holder in the cluster that it watches, with its few rights there. They are
-// created with the first token, and are in no overlay.
+// HolderObjects returns a holder's ServiceAccount and its RBAC in the watched cluster. They are created with the first token, and are not
+// part of any overlay.
 func HolderObjects(deployment, namespace, holder string) []map[string]any {
 	name := NameServerAccount(deployment, holder)
 	account := nameServerObject("v1", "ServiceAccount", deployment, namespace, name)
@@ -23,18 +23,17 @@ func HolderObjects(deployment, namespace, holder string) []map[string]any {
 	return append([]map[string]any{account}, granted(deployment, namespace, name, name,
 		rule("discovery.k8s.io", "endpointslices", "", "get", "list", "watch"),
 		rule("", "configmaps", RecordName(deployment), "get", "list", "watch"),
-		rule("", "serviceaccounts/token", name, "create"), // to get the next token while the present one is valid
+		rule("", "serviceaccounts/token", name, "create"), // to renew the token before it expires
 	)...)
 }
 
-// PublisherObjects allow the name server's pods to write into a ConfigMap of their own cluster which credentials they have and
-// until when, for people who may not read the Secret. The ConfigMap has the same name as the Secret.
+// PublisherObjects returns the RBAC that lets the DNS server pods publish their credentials' expiry in a ConfigMap, for users who cannot
+// read the Secret. The ConfigMap has the Secret's name.
 func PublisherObjects(deployment, namespace string) []map[string]any {
 	name := CredentialsName(deployment)
 	return granted(deployment, namespace, name, NameServerPodAccount(deployment), rule("", "configmaps", name, "create", "patch"))
 }
 
-// granted returns a Role and its binding to a ServiceAccount.
 func granted(deployment, namespace, name, account string, rules ...any) []map[string]any {
 	const rbac = "rbac.authorization.k8s.io"
 	role := nameServerObject(rbac+"/v1", "Role", deployment, namespace, name)

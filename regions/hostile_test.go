@@ -11,10 +11,9 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// TestHostileFiles shows that every file, whatever is in it, takes only moments and limited memory, and is refused with a code
-// and a line.
+// Each file must be rejected with a code and a line, in bounded time and memory.
 func TestHostileFiles(t *testing.T) {
-	const ours = "kind: Topology\n" // of another file only that is said
+	const ours = "kind: Topology\n" // without it, Parse only reports that the file is not a topology
 	laughs := "a: &a [x, x, x, x, x, x, x, x, x, x]\n"
 	for c := 'b'; c <= 'k'; c++ {
 		before := string(c - 1)
@@ -75,7 +74,6 @@ func manyKeys(n int) string {
 	return b.String()
 }
 
-// TestNotYAMLSaysWhy: the message names what an editor or a web page put into the file, and the place.
 func TestNotYAMLSaysWhy(t *testing.T) {
 	const valid = "apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata:\n  name: bank\nspec:\n  profile: etcd\n"
 	var said strings.Builder

@@ -6,7 +6,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Most records decide which Kubernetes cluster belongs to a name. One that differs stops nobody.
 func TestIdentified(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

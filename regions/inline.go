@@ -8,18 +8,18 @@ import (
 	"unicode/utf8"
 )
 
-// Much of what quorate prints was written by others: images, names, reasons, and the messages of pods, API servers, webhooks
-// and people. Such text must not end a line of quorate and begin one that looks genuine, steer a terminal, or fill the screen.
-// InLine is for a value in a sentence, OneLine for a sentence with such values in it, and Harmless for a text of several lines.
+// Much of quorate's output is untrusted text: images, names, and messages from pods, API servers, webhooks and users. It must not be able
+// to forge output lines, control the terminal or flood the screen. Use SafeValue for a value in a sentence, SafeLine for a sentence that
+// contains such values, and SafeText for multi-line text.
 
-// How many characters are shown.
+// Display limits, in characters.
 const (
 	mostValue    = 1000 // enough for a long message
-	mostSentence = 8000 // enough for hundreds of replicas, such as all that are updated
+	mostSentence = 8000 // enough to list hundreds of replicas
 )
 
-// InLine returns a value of others as part of a line. It is quoted if it is empty or contains anything but letters, signs and
-// spaces. If it is too long, it is cut, and the number of missing characters is added.
+// InLine formats an untrusted value for use within a line. It quotes a value that is empty or has non-printable characters, and truncates
+// a long one.
 func InLine(value string) string {
 	value = shortened(value, mostValue)
 	if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
@@ -28,15 +28,15 @@ func InLine(value string) string {
 	return value
 }
 
-// OneLine returns a sentence that contains unquoted values of others. Characters that would end the line or steer a terminal are escaped.
+// OneLine escapes line breaks and terminal control characters in a sentence that contains untrusted values, and truncates a long one.
 func OneLine(sentence string) string { return writtenOut(shortened(sentence, mostSentence), endsLine) }
 
-// Harmless escapes the characters in a text that steer a terminal, except line ends and tabs; ESC becomes \u001b. These are the
-// escapes of JSON, so a JSON document keeps its meaning.
+// Harmless escapes terminal control characters, except newlines and tabs; ESC becomes \u001b. These are JSON escapes, so a JSON document
+// keeps its meaning.
 func Harmless(text string) string { return writtenOut(text, steers) }
 
-// steers reports whether terminals obey a character instead of showing it: control characters (ISO 6429, C0 and C1), and those
-// that change the direction of text (Unicode Standard Annex 9).
+// steers reports whether a terminal interprets r instead of showing it: C0 and C1 controls (ISO 6429) other than newline and tab, and
+// bidirectional controls (Unicode Standard Annex 9).
 func steers(r rune) bool {
 	return r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r))
 }
@@ -53,7 +53,7 @@ func writtenOut(text string, odd func(rune) bool) string {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
 		switch {
-		case r == '\r' && !odd('\n') && strings.HasPrefix(text, "\r\n"): // a line end of Windows
+		case r == '\r' && !odd('\n') && strings.HasPrefix(text, "\r\n"): // a Windows line ending
 		case r == utf8.RuneError && size == 1: // 8-bit terminals read some such bytes as control characters
 			fmt.Fprintf(&out, `\x%02x`, text[0])
 		case r == '\n' && odd(r):
@@ -70,7 +70,7 @@ func writtenOut(text string, odd func(rune) bool) string {
 	return out.String()
 }
 
-// shortened cuts a text after the given number of characters, and adds how many are missing.
+// shortened truncates text to limit characters, and appends the number omitted.
 func shortened(text string, most int) string {
 	if len(text) <= most {
 		return text
@@ -87,8 +87,8 @@ func shortened(text string, most int) string {
 	return fmt.Sprintf("%s… (%d more characters)", text[:end], characters-most)
 }
 
-// InLineBoth returns two different values of others for a comparison. Of long ones it shows what differs, from the line that it begins
-// in to the line that it ends in, as far as they are not far away.
+// InLineBoth formats two untrusted values for comparison. For long values it shows only the part that differs, with a little context from
+// the same lines.
 func InLineBoth(before, after string) (string, string) {
 	if len(before) <= mostValue && len(after) <= mostValue {
 		return InLine(before), InLine(after)
@@ -107,9 +107,9 @@ func InLineBoth(before, after string) (string, string) {
 	return part(before), part(after)
 }
 
-// differing returns how many bytes at the start and at the end of two values need not be shown, since they are the same.
+// differing returns how many identical leading and trailing bytes can be omitted from both values.
 func differing(before, after string) (start, end int) {
-	const around = 40 // bytes before and after the difference
+	const around = 40 // bytes of context
 	shorter, same, alike := min(len(before), len(after)), 0, 0
 	for same < shorter && before[same] == after[same] {
 		same++

@@ -29,7 +29,6 @@ func TestInLine(t *testing.T) {
 	assert.Equal(t, Harmless("one\r\ntwo\n\tthree\r\x1b"), "one\ntwo\n\tthree\\u000d\\u001b")
 }
 
-// Two long values are shortened so that their difference is visible.
 func TestInLineBoth(t *testing.T) {
 	t.Parallel()
 	before, after := InLineBoth(strings.Repeat("ü", 2000)+"old", strings.Repeat("ü", 2000)+"new")
@@ -52,7 +51,6 @@ func TestInLineBoth(t *testing.T) {
 	})
 }
 
-// Text from elsewhere stays on its line, contains no control characters, and is limited in length.
 func TestNoLineEndsInALine(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {

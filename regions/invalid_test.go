@@ -6,16 +6,15 @@ import (
 	"testing"
 )
 
-// here marks the line of an invalid topology at which the problem must be reported.
+// here marks the line at which the problem must be reported.
 const here = "# here"
 
-// invalidCase is one kind of invalid topology: good/bank.yaml with one edit. If the edited text has the mark, the problem is
-// expected there, and otherwise on line.
+// invalidCase is good/bank.yaml with one edit. The problem is expected on line, or at problemMarker if line is 0.
 type invalidCase struct {
 	code     string
 	old, new string
 	strip    string // removed before the edit
-	zone     string // instead of the DNS zone
+	zone     string // replaces the DNS zone
 	line     int
 }
 
@@ -49,7 +48,7 @@ func fileCases() []invalidCase {
 	}
 }
 
-// habitCases returns mistakes that people make because they are used to other tools.
+// habitCases returns mistakes that come from the conventions of other tools.
 func habitCases() []invalidCase {
 	const zone = "    zone: bank.db.example.com"
 	return []invalidCase{
@@ -316,7 +315,6 @@ func promiseCases() []invalidCase {
 	}
 }
 
-// TestInvalidTopologies edits a good topology into every kind of bad one.
 func TestInvalidTopologies(t *testing.T) {
 	bank := string(readFile(t, "testdata/good/bank.yaml"))
 	groups := map[string][]invalidCase{

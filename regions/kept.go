@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// keptVersion is the version of the documents in which a cluster stores lists. Readers refuse an unknown major version; minor
-// versions only add to the format.
+// keptVersion is the format version of lists in the state ConfigMap. Readers reject an unknown major version; minor versions only add
+// fields.
 const keptVersion = "1.0"
 
-// kept is such a document with one list, the newest entry first. It keeps what a newer version of quorate has added.
+// kept is a JSON document with one list, newest entry first. It preserves fields that a newer quorate has added.
 type kept struct {
-	what    string // the key of the list
+	what    string
 	members map[string]json.RawMessage
 	entries []json.RawMessage
 }
 
-// laterFormat is the error for a document with a major version that this quorate does not know.
+// laterFormat reports a document with an unknown major version.
 type laterFormat struct{ what, version string }
 
 func (e laterFormat) Error() string {
@@ -25,7 +25,7 @@ func (e laterFormat) Error() string {
 		e.version)
 }
 
-// openKept reads a document. Empty text gives an empty document, and so does an error, so that the list can be started again.
+// openKept parses a document. It returns an empty one for empty text and on error, so that the caller can start a new list.
 func openKept(text, what string) (kept, error) {
 	empty := func() kept {
 		return kept{what: what, members: map[string]json.RawMessage{"format_version": json.RawMessage(`"` + keptVersion + `"`)}}

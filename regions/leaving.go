@@ -10,18 +10,18 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// Leaver is a cluster that most records know and the topology lacks (decision 32).
+// Leaver is a cluster that was removed from the topology file, but that a majority of state ConfigMaps still list (decision 32).
 type Leaver struct {
-	// Cluster has what it takes to reach it and to name its replicas. It wants none, and has Leaves set.
+	// Cluster has the fields needed to reach the cluster and name its replicas. It has zero replicas, and Leaves is set.
 	Cluster Cluster
 	Region  string
 	UID     string
-	// Beside has the UIDs of the clusters that know it, by name.
+	// Beside maps the clusters that list it to their UIDs.
 	Beside map[string]string
 }
 
-// Dropped returns the clusters that the topology lacks although most records know them, each with the UID that most of these have. The UID
-// is empty if they do not agree. A record that names no cluster at all has no say: no run has applied anything there yet.
+// Dropped returns the clusters that a majority of state ConfigMaps list but the topology does not, each with its majority UID, or "" if
+// there is none. A state ConfigMap that lists no clusters has no vote, because nothing was applied there yet.
 func Dropped(t *Topology, states []ClusterState) map[string]string {
 	records, told := 0, map[string][]string{}
 	for _, s := range states {
@@ -48,8 +48,8 @@ func Dropped(t *Topology, states []ClusterState) map[string]string {
 	return out
 }
 
-// Leavers returns the clusters that a plan for the topology takes out, by name. The states are those of the topology's clusters. A dropped
-// cluster is not among them if the records do not agree on what it was, or if the topology has it under another name.
+// Leavers returns the clusters that a plan removes, sorted by name, given the states of the topology's clusters. It omits a cluster if
+// the state ConfigMaps disagree about it, or if it was only renamed.
 func Leavers(t *Topology, states []ClusterState) []Leaver {
 	dropped, read := Dropped(t, states), map[string]*Topology{}
 	var out []Leaver
@@ -70,14 +70,14 @@ func Leavers(t *Topology, states []ClusterState) []Leaver {
 	return out
 }
 
-// lastKnown returns a cluster as the newest topology that has it describes it; zero if none has it. read keeps what was parsed, by text.
+// lastKnown returns a cluster from the newest recorded topology that has it, or the zero value. cache holds parsed topologies by text.
 func (t Topologies) lastKnown(cluster string, read map[string]*Topology) Leaver {
-	known, _ := t.open() // what is damaged says nothing
+	known, _ := t.open() // ignore corrupt data
 	for _, entry := range known.entries {
 		text := readTopology(entry).Text
 		former, parsed := read[text]
 		if !parsed {
-			former, _ = Parse([]byte(text), "") // one that is no longer valid tells as much
+			former, _ = Parse([]byte(text), "") // a topology that is no longer valid is still useful
 			read[text] = former
 		}
 		if former == nil {
@@ -90,15 +90,15 @@ func (t Topologies) lastKnown(cluster string, read map[string]*Topology) Leaver 
 	return Leaver{}
 }
 
-// allLabels reports whether names are DNS labels, as in a valid topology: they become parts of names, commands and lines.
+// allLabels reports whether all names are DNS labels, which makes them safe in object names, commands and output.
 func allLabels(names ...string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 })
 }
 
-// HadRegion reports whether a topology on record has a region.
+// HadRegion reports whether any recorded topology has the region.
 func HadRegion(states []ClusterState, region string) bool {
 	return slices.ContainsFunc(states, func(s ClusterState) bool {
-		known, _ := s.Record.Topologies.open() // what is damaged says nothing
+		known, _ := s.Record.Topologies.open() // ignore corrupt data
 		return slices.ContainsFunc(known.entries, func(entry json.RawMessage) bool {
 			former, _ := Parse([]byte(readTopology(entry).Text), "")
 			return former != nil && slices.ContainsFunc(former.Spec.Regions, func(r Region) bool { return r.Name == region })
@@ -117,7 +117,7 @@ func (c Cluster) leaving() Cluster {
 	return out
 }
 
-// renamed reports whether a cluster of the topology is the same namespace of the same Kubernetes cluster, or may be.
+// renamed reports whether a cluster in the topology may be the same namespace of the same Kubernetes cluster.
 func (l Leaver) renamed(t *Topology, states []ClusterState) bool {
 	return slices.ContainsFunc(t.OrderedClusters(), func(c Cluster) bool {
 		same := func(s ClusterState) bool { return s.Cluster == c.Name && s.UID == l.UID }
@@ -125,8 +125,8 @@ func (l Leaver) renamed(t *Topology, states []ClusterState) bool {
 	})
 }
 
-// Disowns says why what answers at the cluster's context must not be touched; empty: it may. The other clusters only say where to look.
-// That something there belongs to the deployment is for the cluster itself to say.
+// Disowns returns why the objects behind the cluster's context must not be touched, or "". The other clusters only provide its location;
+// its own state must prove that it belongs to the deployment.
 func (l Leaver) Disowns(state ClusterState) string {
 	if state.UID != l.UID {
 		return fmt.Sprintf("context %q points to a different cluster (UID %s; the recorded UID is %s)", InLine(l.Cluster.Context),
@@ -144,7 +144,7 @@ func (l Leaver) Disowns(state ClusterState) string {
 		"namespace belong to this database", InLine(l.Cluster.Namespace))
 }
 
-// Widened returns the topology with these clusters in it, after the others of their regions.
+// Widened returns the topology with these clusters appended to their regions.
 func Widened(t *Topology, leavers []Leaver) *Topology {
 	if len(leavers) == 0 {
 		return t
@@ -162,10 +162,10 @@ func Widened(t *Topology, leavers []Leaver) *Topology {
 	return &out
 }
 
-// Staying returns the topology as its file has it, without the clusters that leave.
+// Staying returns the topology as its file declares it.
 func Staying(t *Topology) *Topology { return Narrowed(t, func(Cluster) bool { return true }) }
 
-// Narrowed returns the topology without those of the leaving clusters for which goes is true. It is the same topology if there are none.
+// Narrowed returns the topology without the clusters being removed that match shouldDrop, or t itself if none does.
 func Narrowed(t *Topology, goes func(Cluster) bool) *Topology {
 	drops := func(c Cluster) bool { return c.Leaves && goes(c) }
 	if !slices.ContainsFunc(t.Spec.Regions, func(r Region) bool { return slices.ContainsFunc(r.Clusters, drops) }) {
@@ -181,7 +181,7 @@ func Narrowed(t *Topology, goes func(Cluster) bool) *Topology {
 	return &out
 }
 
-// LeavingClusters returns the clusters of the topology that leave, in its order.
+// LeavingClusters returns the clusters that have Leaves set, in topology order.
 func LeavingClusters(t *Topology) []Cluster {
 	var out []Cluster
 	for _, region := range t.Spec.Regions {
@@ -194,13 +194,13 @@ func LeavingClusters(t *Topology) []Cluster {
 	return out
 }
 
-// Leaves reports whether the topology has a cluster only until it has left.
+// Leaves reports whether a cluster is in the topology only until its removal is complete.
 func Leaves(t *Topology, cluster string) bool {
 	c, _ := t.ClusterByName(cluster)
 	return c.Leaves
 }
 
-// lingering returns the members that the database lists in a leaving cluster of which nothing is seen.
+// lingering returns the voters that the database still lists in a cluster that is being removed and was not observed.
 func lingering(region string, c Cluster, states []ClusterState) []Replica {
 	at := slices.IndexFunc(states, func(s ClusterState) bool { return s.Members != nil })
 	if !c.Leaves || at < 0 {
@@ -215,7 +215,7 @@ func lingering(region string, c Cluster, states []ClusterState) []Replica {
 	return out
 }
 
-// Forget takes a cluster off the record, so that one which gets its name later is a new one.
+// Forget deletes a cluster's entries, so that a later cluster with its name counts as new.
 func (r *Record) Forget(cluster string) {
 	r.Clusters, r.Evacuations, r.Rebuilt = lacking(r.Clusters, cluster), lacking(r.Evacuations, cluster), lacking(r.Rebuilt, cluster)
 }

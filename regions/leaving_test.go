@@ -20,7 +20,7 @@ spec:
     - {name: rc, clusters: [{name: c, replicas: 1}]}
 `
 
-// fourthDropped returns a topology without cluster d, and its clusters as the runs with and without d have left them.
+// fourthDropped returns a topology without cluster d, and its clusters' states after runs with and without d.
 func fourthDropped(t *testing.T) (*Topology, []ClusterState) {
 	t.Helper()
 	text := strings.Replace(withFourth, "{name: d, context: far, namespace: money, pools: {db: 2, log: 1}, zones: [z1]}, ", "", 1)
@@ -100,7 +100,6 @@ func TestWhoLeaves(t *testing.T) {
 	}
 }
 
-// The others say where to look. That something there may be deleted, the cluster has to say itself.
 func TestLeaverSpeaksForItself(t *testing.T) {
 	narrow, states := fourthDropped(t)
 	l := Leavers(narrow, states)[0]
@@ -123,7 +122,6 @@ func TestLeaverSpeaksForItself(t *testing.T) {
 	}
 }
 
-// A cluster that leaves has names, but neither a vote, nor the key of the authority, nor a replica.
 func TestWidened(t *testing.T) {
 	narrow, states := fourthDropped(t)
 	leavers := append(Leavers(narrow, states), Leaver{Cluster: Cluster{Name: "e", Leaves: true}, Region: "re"})

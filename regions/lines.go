@@ -5,9 +5,8 @@ import (
 	"reflect"
 )
 
-// ReplicaLines returns the line of a topology's text on which each cluster's replicas (or pools) are written, for messages that
-// name the edit to make. If a cluster has neither, it returns the line of the cluster itself. The text must be one that Parse
-// accepts.
+// ReplicaLines returns the line number of each cluster's replicas or pools field, or else of the cluster itself, for messages that
+// suggest an edit. The text must be accepted by Parse.
 func ReplicaLines(data []byte, file string) map[string]int {
 	f := newFindings()
 	node := document(data, file, f)
@@ -30,8 +29,7 @@ func ReplicaLines(data []byte, file string) map[string]int {
 	return out
 }
 
-// LineOf returns the line of a topology's text on which a path such as spec.base is written, or else that of the closest field
-// around it. It returns 1 if there is none.
+// LineOf returns the line number of a path such as spec.base, or else of its closest ancestor, or 1.
 func LineOf(data []byte, file, path string) int {
 	f := newFindings()
 	if node := document(data, file, f); node != nil {

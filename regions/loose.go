@@ -2,25 +2,24 @@ package regions
 
 import "slices"
 
-// LoosePod is a replica's pod that no StatefulSet owns, so that it is not replaced when it ends. Its StatefulSet was deleted
-// around it or has let go of it, or a backup tool restored it before the StatefulSet.
+// LoosePod is a replica's pod that no StatefulSet owns, so it is not recreated when it terminates. Its StatefulSet was deleted with
+// --cascade=orphan or released it, or a backup tool restored the pod first.
 type LoosePod struct {
-	// Owner is what else owns it, such as Job/copy; empty: nothing.
+	// Owner is the pod's other owner, such as Job/copy, if any.
 	Owner string
-	// Lacks are the missing labels by which its existing StatefulSet would select it, as key=value, sorted. It is empty if
-	// there is no such StatefulSet.
+	// Lacks lists the labels of its StatefulSet's selector that the pod lacks, as sorted key=value pairs. It is empty if there is no
+	// StatefulSet.
 	Lacks []string
-	// Labels are the pod's labels, and Claims the volume claims that it mounts, sorted. Both must match for a StatefulSet to
-	// take the pod up.
+	// Labels are the pod's labels, and Claims its PVCs, sorted. Both must match for a StatefulSet to adopt the pod.
 	Labels map[string]string
 	Claims []string
 }
 
-// Serves reports whether others can count on the replica. If it lost a label of its StatefulSet, it is no longer in its Service
-// either, so clients cannot find it; and if somebody else owns it, it is theirs.
+// Serves reports whether the replica can be relied on. A pod that lost a selector label is no longer in its Service, and one with another
+// owner is not quorate's.
 func (l LoosePod) Serves() bool { return l.Owner == "" && len(l.Lacks) == 0 }
 
-// Adrift returns the pods of a pool that run without a StatefulSet, by ordinal. If the StatefulSet exists, there are none.
+// Adrift returns the non-terminating pods of a pool whose StatefulSet does not exist, by ordinal.
 func (s ClusterState) Adrift(pool string) []PodState {
 	if slices.ContainsFunc(s.StatefulSets, func(set StatefulSetState) bool { return set.Name == pool }) {
 		return nil

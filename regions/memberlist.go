@@ -13,51 +13,52 @@ const (
 
 func memberships() []string { return []string{MembershipStatic, MembershipDynamic} }
 
-// ListsMembers reports whether a replica with an empty disk needs a list of the database's members to start.
+// ListsMembers reports whether a replica with an empty volume needs a member list to start.
 func (t *Topology) ListsMembers() bool { return t.database().Members.ListedIn != "" }
 
-// RunsListMembers reports whether that list comes from a ConfigMap that runs write, so that members can come and go.
+// RunsListMembers reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
 func (t *Topology) RunsListMembers() bool {
 	return t.ListsMembers() && t.Spec.Membership == MembershipDynamic
 }
 
-// MemberListName returns the name of that ConfigMap in every cluster.
+// MemberListName returns the name of the member list's ConfigMap.
 func MemberListName(deployment string) string { return RecordName(deployment) + "-members" }
 
-// The keys of that ConfigMap.
+// The keys of the member list's ConfigMap.
 const (
 	MemberListKey  = "list"
 	MemberStateKey = "state"
 )
 
-// What a replica with an empty disk is told to do.
+// The initial cluster states of a replica with an empty volume.
 const (
 	stateFounds = "new"
 	stateJoins  = "existing"
 )
 
-// nobody is the only entry of a closed list. No member has this name, since the names of members contain a dot, and the host is in
-// a domain that does not exist (RFC 6761, §6.4).
+// nobody is the only entry of a closed list. It matches no member, because member names contain a dot, and its host cannot exist (RFC
+// 6761, §6.4).
 const nobody = "closed=http://closed.invalid:1"
 
-// MemberList is what a replica with an empty disk is told as it starts. A member with data reads none of it.
+// MemberList is the startup configuration of a replica with an empty volume. A member with data ignores it.
 type MemberList struct {
-	State string // whether it founds a database, or joins one
-	List  string // name=URL, joined by commas
-	// ResourceVersion is that of the ConfigMap; empty: there is none.
+	State string // whether it bootstraps a database or joins one
+	List  string // comma-separated name=URL pairs
+	// ResourceVersion is that of the ConfigMap; empty if it does not exist.
 	ResourceVersion string
 }
 
-// ClosedList returns the list with which no replica founds a database or joins one. It is not empty: that would found one.
+// ClosedList returns the list with which no replica can bootstrap or join a database. It is not empty, because an empty list would
+// bootstrap one.
 func ClosedList() MemberList { return MemberList{State: stateJoins, List: nobody} }
 
-// FoundingList returns the list with which these members found a database.
+// FoundingList returns the list with which these members bootstrap a database.
 func FoundingList(entries []string) MemberList {
 	return MemberList{State: stateFounds, List: strings.Join(slices.Sorted(slices.Values(entries)), ",")}
 }
 
-// JoiningList returns the list with which one replica joins: it alone has its own name. The other members have names that no replica
-// has, so that none of them comes back without its data.
+// JoiningList returns the list with which exactly one replica can join. The other members get names that match no replica, so that none
+// of them can return without its data.
 func JoiningList(id ReplicaID, members DatabaseMembers) MemberList {
 	var entries []string
 	for _, m := range members {
@@ -70,13 +71,13 @@ func JoiningList(id ReplicaID, members DatabaseMembers) MemberList {
 	return MemberList{State: stateJoins, List: strings.Join(entries, ",")}
 }
 
-// MemberName returns the name of a replica in a list of members.
+// MemberName returns a replica's name in a member list.
 func MemberName(id ReplicaID) string { return id.Pod() + "." + id.Cluster }
 
-// Missing reports whether the list was looked for and is not there. No pod starts without it.
+// Missing reports whether the ConfigMap was read and does not exist. No pod can start without it.
 func (l *MemberList) Missing() bool { return l != nil && l.ResourceVersion == "" }
 
-// Says reports whether the list exists, and tells the same as another one.
+// Says reports whether the list exists and has the same content as other.
 func (l *MemberList) Says(other MemberList) bool {
 	return l != nil && !l.Missing() && l.State == other.State && l.List == other.List
 }
@@ -84,10 +85,10 @@ func (l *MemberList) Says(other MemberList) bool {
 // Open reports whether the list exists and is not closed.
 func (l *MemberList) Open() bool { return l != nil && !l.Missing() && !l.Says(ClosedList()) }
 
-// Founds reports whether a replica with an empty disk founds a database.
+// Founds reports whether a replica with an empty volume would bootstrap a database.
 func (l *MemberList) Founds() bool { return l.Open() && l.State == stateFounds }
 
-// Founders returns the replicas that found the database by this list; none if it founds none.
+// Founders returns the replicas that bootstrap the database with this list, if it is a bootstrap list.
 func (l *MemberList) Founders() []ReplicaID {
 	if !l.Founds() {
 		return nil
@@ -104,8 +105,8 @@ func (l *MemberList) Founders() []ReplicaID {
 	return out
 }
 
-// Listed returns the replicas of a cluster that vote in a database with a list of members, whether anything of them is in the
-// cluster or not: those that the database names, or its founders if it was not asked.
+// Listed returns the cluster's voting replicas in a database with a member list, even if they have no pod or PVC. It uses the database's
+// own list, or the bootstrap members if the database was not queried.
 func (s ClusterState) Listed() []ReplicaID {
 	if s.MemberList == nil {
 		return nil

@@ -9,12 +9,12 @@ import (
 // PoolSize is one StatefulSet of a cluster and its declared number of replicas.
 type PoolSize struct {
 	Name     string
-	Zone     string `json:",omitempty"` // the zone to which the StatefulSet is pinned; empty: it is spread over the cluster's zones
+	Zone     string `json:",omitempty"` // the availability zone that the StatefulSet is pinned to; empty if it spans the cluster's zones
 	Replicas int
 }
 
-// Pools returns the StatefulSets of a cluster, sorted by name. A cluster with only a number of replicas has one pool with the
-// name of the deployment, or one for each zone, in the order of the zones (SetPerZone).
+// Pools returns the StatefulSets of a cluster, sorted by name. A cluster with only a replica count has one pool named after the
+// deployment, or, with HasStatefulSetPerZone, one per availability zone in the declared order.
 func (t *Topology) Pools(c Cluster) []PoolSize {
 	if t.SetPerZone() && len(c.Zones) > 0 {
 		return t.zonePools(c)
@@ -43,8 +43,8 @@ func (t *Topology) PoolNames() []string {
 	return slices.Compact(out)
 }
 
-// Replicas returns all declared replicas, by region and cluster as in the file, then by pool and ordinal. The i-th replica of a
-// pool is declared in zone i modulo the cluster's zones, unless the pool is for one zone.
+// Replicas returns all declared replicas, by region and cluster in file order, then by pool and ordinal. Replica i of a pool is assigned
+// to availability zone i modulo the number of zones, unless the pool is pinned to one.
 func (t *Topology) Replicas() []Replica {
 	var out []Replica
 	for _, region := range t.Spec.Regions {
@@ -66,7 +66,7 @@ func (t *Topology) replicasOf(region string, c Cluster) []Replica {
 	return out
 }
 
-// declaredZone returns the zone in which the spread should put an ordinal. It is empty if no zones are declared.
+// declaredZone returns the availability zone in which an ordinal is expected, or "" if no zones are declared.
 func (c Cluster) declaredZone(ordinal int) string {
 	if len(c.Zones) == 0 {
 		return ""
@@ -86,7 +86,7 @@ func (t *Topology) ClusterByName(name string) (Cluster, bool) {
 	return Cluster{}, false
 }
 
-// RegionOf returns the name of the region with the cluster. It is empty if there is none.
+// RegionOf returns the name of the cluster's region, or "".
 func (t *Topology) RegionOf(cluster string) string {
 	for _, region := range t.Spec.Regions {
 		for _, c := range region.Clusters {
@@ -107,12 +107,11 @@ func ClusterNames(t *Topology) []string {
 	return out
 }
 
-// OrderedClusters returns all clusters in the order of their regions in rollout.order, and within a region as in the file.
-// Regions that the order leaves out come last.
+// OrderedClusters returns all clusters in rollout.order, and within a region in file order. Regions that the order omits come last.
 func (t *Topology) OrderedClusters() []Cluster {
 	places := map[string]int{}
 	for i, name := range slices.Backward(t.Spec.Rollout.Order) {
-		places[name] = i // the first place, if one is there twice
+		places[name] = i // for a duplicate, the first position wins
 	}
 	place := func(r Region) int {
 		if i, ordered := places[r.Name]; ordered {
@@ -129,25 +128,24 @@ func (t *Topology) OrderedClusters() []Cluster {
 	return out
 }
 
-// TTLDuration returns the time to live of the records, in whole seconds. Valid after Parse.
+// TTLDuration returns the TTL of the DNS records. Valid after Parse.
 func (d DNS) TTLDuration() time.Duration { return duration(d.TTL) }
 
-// SoakDuration returns the wait between two replicas. Valid after Parse.
+// SoakDuration returns the soak time after each replica. Valid after Parse.
 func (r Rollout) SoakDuration() time.Duration { return duration(r.Soak) }
 
-// TimeoutDuration returns the time limit of each wait. Valid after Parse.
+// TimeoutDuration returns the timeout of each wait. Valid after Parse.
 func (r Rollout) TimeoutDuration() time.Duration { return duration(r.Timeout) }
 
-// GateIntervalDuration returns the time between the two checks of the database gate; 0: that of the profile. Valid after Parse.
+// GateIntervalDuration returns the interval between the two database health checks, or 0 for the profile's default. Valid after Parse.
 func (r Rollout) GateIntervalDuration() time.Duration { return duration(r.GateInterval) }
 
-// FinalizeAfterDuration returns how long an upgrade can be taken back after its end; 0: not at all. Valid after Parse.
+// FinalizeAfterDuration returns how long a finished upgrade can be rolled back. Valid after Parse.
 func (r Rollout) FinalizeAfterDuration() time.Duration { return duration(r.FinalizeAfter) }
 
-// SoakDuration returns the wait after the canary. Valid after Parse.
+// SoakDuration returns the soak time after a canary replica. Valid after Parse.
 func (c Canary) SoakDuration() time.Duration { return duration(c.Soak) }
 
-// duration reads a text that Parse has validated. Text that Parse refused counts as 0.
 func duration(s string) time.Duration {
 	d, err := time.ParseDuration(s)
 	if err != nil {

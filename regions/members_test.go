@@ -89,7 +89,7 @@ func TestSlots(t *testing.T) {
 	}
 }
 
-// liveBank returns the three-region topology and a cluster of it, to be changed by tests.
+// liveBank returns the three-region topology, and the state of cluster use1 for tests to modify.
 func liveBank(t *testing.T) (*Topology, ClusterState) {
 	topology, _ := good(t, "bank.yaml")
 	state := ClusterState{Cluster: "use1", Region: "us-east1", StatefulSets: []StatefulSetState{{Name: "bank", Replicas: 3}}}
@@ -101,7 +101,6 @@ func liveBank(t *testing.T) (*Topology, ClusterState) {
 	return topology, state
 }
 
-// east returns the members of the cluster that liveBank observes.
 func east(l Layout) []Member {
 	return slices.DeleteFunc(slices.Clone(l.Members), func(m Member) bool { return m.ID.Cluster != "use1" })
 }
@@ -167,7 +166,7 @@ func TestLiveLayout(t *testing.T) {
 	}
 }
 
-// A pod that restarts does not turn its region into one zone: it is expected back in the zone where its cluster has the fewest replicas.
+// A restarting pod must not make its region count as one zone: it is expected in the zone with the fewest replicas.
 func TestLiveLayoutWhileAPodRestarts(t *testing.T) {
 	topology, state := liveBank(t)
 	topology.Spec.Regions[0].Clusters[0].Zones, topology.Spec.Regions[1].Clusters[0].Zones = nil, nil
@@ -182,7 +181,7 @@ func TestLiveLayoutWhileAPodRestarts(t *testing.T) {
 	}
 }
 
-// TestLiveLayoutOfDroppedCluster shows that a cluster which left the topology votes until it is gone.
+// A cluster that is no longer in the topology votes until it is removed.
 func TestLiveLayoutOfDroppedCluster(t *testing.T) {
 	topology, state := liveBank(t)
 	state.Cluster, state.Region = "old", "mars"
@@ -195,7 +194,7 @@ func TestLiveLayoutOfDroppedCluster(t *testing.T) {
 	}
 }
 
-// TestLiveLayoutDiffersFromDeclared shows why the live layout matters: two replicas are in one zone.
+// Replicas that share a zone lower the fault tolerance.
 func TestLiveLayoutDiffersFromDeclared(t *testing.T) {
 	topology, state := liveBank(t)
 	if got := DeclaredLayout(topology).WorstExposure(1).String(); got != "tolerates the loss of one zone, but not a region (quorum "+

@@ -2,30 +2,30 @@ package regions
 
 import "slices"
 
-// MoveKind says which way a member goes.
+// MoveKind is the kind of a MembershipChange.
 type MoveKind string
 
-// The kinds of moves.
+// The kinds of membership change.
 const (
-	MoveJoins    MoveKind = "joins"    // the database is told of it, and it gets its vote
-	MoveLeaves   MoveKind = "leaves"   // it is taken out of the database, and its disk is kept aside
-	MoveReplaced MoveKind = "replaced" // its disk is kept aside, and it comes back as a new member with an empty one
+	MoveJoins    MoveKind = "joins"    // added to the database and promoted to voter
+	MoveLeaves   MoveKind = "leaves"   // removed from the database; its volume is retained
+	MoveReplaced MoveKind = "replaced" // its volume is retained, and it rejoins as a new member with an empty one
 )
 
-// Move is a replica that is half in or half out. Each cluster has those of its own replicas on record. A move says what a run set
-// out to do, and to which members and disks; how far that has come is seen in the database and the clusters.
+// Move is an unfinished addition, removal or replacement of a replica, recorded in that replica's cluster. It stores only the intent;
+// progress is observed in the database and the clusters.
 type Move struct {
 	Replica ReplicaID `json:"replica"`
 	Kind    MoveKind  `json:"kind"`
-	// Members are the database's IDs of the members that have to go. Some databases forget the address of a member that has left.
+	// Members are the database IDs of the members to remove. Some databases forget the address of a member that has left.
 	Members []string `json:"members,omitempty"`
-	// Disks are those that are given up.
+	// Disks are the volumes to release.
 	Disks []GivenUp `json:"disks,omitempty"`
-	// Ended: a replaced replica is back, and only the last look at the database is left.
+	// Ended is true if a replaced replica is back, and only the final database check remains.
 	Ended bool `json:"ended,omitempty"`
 }
 
-// MoveOf returns the move of a replica; nil if it has none.
+// MoveOf returns a replica's recorded change, or nil.
 func (r Record) MoveOf(id ReplicaID) *Move {
 	if i := slices.IndexFunc(r.Moves, func(m Move) bool { return m.Replica == id }); i >= 0 {
 		return &r.Moves[i]
@@ -33,14 +33,14 @@ func (r Record) MoveOf(id ReplicaID) *Move {
 	return nil
 }
 
-// SetMove puts a move on record, in place of an earlier one of the same replica.
+// SetMove records a change, replacing any earlier one for the same replica.
 func (r *Record) SetMove(move Move) {
 	r.EndMove(move.Replica)
 	r.Moves = append(r.Moves, move)
 	slices.SortFunc(r.Moves, func(a, b Move) int { return a.Replica.Compare(b.Replica) })
 }
 
-// EndMove takes the move of a replica off the record. Its PVs stay recorded (Record.Retained), however far the move got.
+// EndMove deletes a replica's change. Its PVs stay recorded in Retained, however far the change got.
 func (r *Record) EndMove(id ReplicaID) {
 	if move := r.MoveOf(id); move != nil {
 		r.Retained = r.Retained.With(move.Disks)
@@ -51,8 +51,7 @@ func (r *Record) EndMove(id ReplicaID) {
 	}
 }
 
-// Moving returns the moves that are not finished, of the given clusters in their order. What a cluster tells of the replicas of
-// another one does not count.
+// Moving returns the unfinished changes of the given clusters, in their order. It ignores entries about another cluster's replicas.
 func Moving(states ...ClusterState) []Move {
 	var out []Move
 	for _, s := range states {
@@ -68,27 +67,27 @@ func Moving(states ...ClusterState) []Move {
 // DatabaseMember is a member as the database itself lists it.
 type DatabaseMember struct {
 	ID string
-	// Address is where the others look for it, as the database writes it, and Host the name in it. Both may be empty for a member that
-	// is dead or has left.
+	// Address is the member's peer address in the database's format, and Host its host name. Both may be empty for a dead or removed
+	// member.
 	Address, Host string
-	// Replica is the one with that name; zero if there is none.
+	// Replica is the replica with that host name, or the zero value.
 	Replica ReplicaID
-	// Started: it has run as this member at some time. Live: it runs now, as far as the database tells.
+	// Started is true if the member has ever run. Live is true if the database reports it as running now.
 	Started, Live bool
-	// Learner: it has no vote yet.
+	// Learner is true if it has no vote yet.
 	Learner bool
-	// Leaving: it hands its data to others. Gone: it has left for good, and is only remembered.
+	// Leaving is true while it is being decommissioned. Gone is true once it is permanently removed.
 	Leaving, Gone bool
-	// Corrupt: the database has an active corruption alarm for it. The alarm outlasts the member, which is then listed as Gone.
+	// Corrupt is true if the database has an active corruption alarm for it. The alarm outlasts the member, which is then listed as Gone.
 	Corrupt bool
-	// Holds is how many copies of data it has, if the database tells.
+	// Holds is the number of data replicas on it, if the database reports that.
 	Holds int
 }
 
 // DatabaseMembers are all members that a database lists.
 type DatabaseMembers []DatabaseMember
 
-// Of returns the members that have the name of a replica and have not left, in the order of the database: the newest last.
+// Of returns a replica's members that have not left, in the database's order (newest last).
 func (all DatabaseMembers) Of(id ReplicaID) DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || m.Replica != id })
 }
@@ -98,7 +97,7 @@ func (all DatabaseMembers) Among(ids []string) DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || !slices.Contains(ids, m.ID) })
 }
 
-// IDs returns their IDs.
+// IDs returns the members' IDs.
 func (all DatabaseMembers) IDs() []string {
 	var out []string
 	for _, m := range all {
@@ -112,8 +111,8 @@ func (all DatabaseMembers) Unstarted() DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || m.Started || m.Learner })
 }
 
-// AgreedMembers returns the list that more than half of the answers give. What changes by the second may differ between them. It
-// returns false if there is no such list.
+// AgreedMembers returns the list that a majority of the answers agree on, ignoring the volatile fields Holds and Live. It returns false
+// if there is none.
 func AgreedMembers(answers []DatabaseMembers) (DatabaseMembers, bool) {
 	list, times := commonest(answers, func(a, b DatabaseMembers) bool {
 		return slices.EqualFunc(a, b, func(x, y DatabaseMember) bool {

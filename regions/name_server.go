@@ -5,27 +5,24 @@ import (
 	"time"
 )
 
-// The name server inside the clusters: `quorate dns serve --in-cluster` as a Deployment in every cluster, each of which watches
-// all clusters.
+// The in-cluster DNS server is a Deployment of `quorate dns serve --in-cluster` in every cluster. Each watches all clusters.
 const (
-	// NameServerComponent is the value of label app.kubernetes.io/component on every
-	// object of the name server.
+	// NameServerComponent is the app.kubernetes.io/component label of the DNS server's objects.
 	NameServerComponent = "dns-authority"
-	// NameServerPort is the port on which the name server answers over TCP, only on the loopback of its pod.
+	// NameServerPort is the TCP port on which the DNS server listens, only on its pod's loopback interface.
 	NameServerPort = 1054
-	// CredentialsDir is the directory in which the Secret with the name server's credentials is mounted.
+	// CredentialsDir is the mount path of the DNS server's credentials Secret.
 	CredentialsDir = "/etc/quorate/credentials"
-	// CredentialsKubeconfig is the key in the Secret for the kubeconfig, which has a context for each of the other clusters,
-	// with the cluster's name.
+	// CredentialsKubeconfig is the Secret key of the kubeconfig, which has a context named after each other cluster.
 	CredentialsKubeconfig = "kubeconfig"
-	// CredentialsState is the key in the Secret for what the name server last knew about all clusters. It is not a credential,
-	// but in the Secret a new pod has it at hand.
+	// CredentialsState is the Secret key of the DNS server's last known state of all clusters. It is not a credential, but is stored
+	// there so that a new pod starts with it.
 	CredentialsState = "state.json"
-	// NotLookedCredentials is in ClusterState.NotLooked if the Secret with the name server's credentials may not be read.
+	// NotLookedCredentials is in ClusterState.NotLooked if reading the credentials Secret is forbidden.
 	NotLookedCredentials = "the credentials of the name server"
 )
 
-// NameServerInCluster returns the settings of the name server that runs inside every cluster, or nil if the topology has none.
+// NameServerInCluster returns the settings of the in-cluster DNS server, or nil if the topology has none.
 func (t *Topology) NameServerInCluster() *InClusterServe {
 	for _, p := range t.Spec.DNS.Publish {
 		if p.Serve != nil && p.Serve.InCluster != nil {
@@ -35,8 +32,7 @@ func (t *Topology) NameServerInCluster() *InClusterServe {
 	return nil
 }
 
-// PodNameServers returns the addresses to which the pods of a cluster send all their DNS questions, through a dnsConfig of
-// their own. It is empty if they keep the cluster's DNS.
+// PodNameServers returns the nameservers in the dnsConfig of a cluster's database pods. It is empty if they use the cluster DNS.
 func (t *Topology) PodNameServers(c Cluster) []string {
 	if in := t.NameServerInCluster(); in != nil && in.PodDNS == podDNSStubDomain {
 		return nil
@@ -44,59 +40,58 @@ func (t *Topology) PodNameServers(c Cluster) []string {
 	return c.DNSServers
 }
 
-// NameServerName returns the name of the name server's objects in every cluster, including its ServiceAccount and its Deployment.
+// NameServerName returns the name of the DNS server's objects, including its ServiceAccount and Deployment.
 func NameServerName(deployment string) string { return "quorate-dns-" + deployment }
 
-// NameServerPodAccount returns the name of the ServiceAccount of the name server's pods. It has more rights in its own cluster
-// than the accounts with which others watch that cluster.
+// NameServerPodAccount returns the name of the ServiceAccount of the DNS server pods. It has more permissions in its cluster than the
+// accounts with which other clusters watch it.
 func NameServerPodAccount(deployment string) string { return NameServerName(deployment) + "-pod" }
 
-// CredentialsName returns the name of the Secret with which the name server of one cluster watches the others.
+// CredentialsName returns the name of the Secret with which one cluster's DNS server watches the others.
 func CredentialsName(deployment string) string { return NameServerName(deployment) + "-credentials" }
 
-// WriterName returns the name of the Lease that decides which of several writers of the deployment's zones leads (quorate dns sync).
+// WriterName returns the name of the leader election Lease of `quorate dns sync`.
 func WriterName(deployment string) string { return NameServerName(deployment) + "-sync" }
 
-// CredentialsToken returns the key in the Secret for the token for one cluster.
+// CredentialsToken returns the Secret key of the token for one cluster.
 func CredentialsToken(cluster string) string { return cluster + ".token" }
 
-// NameServerState is what one cluster has of the name server that runs inside it. It never contains a token.
+// NameServerState is the observed state of one cluster's DNS server. It never contains a token.
 type NameServerState struct {
-	// Account is the UID of the name server's ServiceAccount with which the name servers of the other clusters watch this one.
-	// It is empty if the account does not exist.
+	// Account is the UID of the shared ServiceAccount with which other clusters' DNS servers watch this one; empty if it does not exist.
 	Account string
-	// Accounts has the UIDs of the ServiceAccounts with which single clusters watch this one, by cluster; nil: not known.
+	// Accounts are the UIDs of the per-cluster ServiceAccounts that watch this one, by cluster; nil if unknown.
 	Accounts map[string]string
-	// OwnAccounts: its pods can renew tokens for such accounts in the other clusters.
+	// OwnAccounts is true if its pods can renew tokens for per-cluster accounts in the other clusters.
 	OwnAccounts bool
 	Exists      bool // its Deployment exists
-	Seen        bool // the Deployment's controller has reported on its newest generation
-	Wanted      int  // replicas that the Deployment asks for
-	Updated     int  // replicas with its newest template
+	Seen        bool // the controller has observed the latest generation
+	Wanted      int  // desired replicas
+	Updated     int  // replicas with the latest template
 	Total       int  // replicas with any template
 	Ready       int
-	// Credentials says which credentials its Secret has or lacks, by cluster.
+	// Credentials lists the credentials that its Secret has or lacks, by cluster.
 	Credentials []Credential
 }
 
-// Credential is a cluster's access to one other cluster, as its Secret has it.
+// Credential is a DNS server's access to one other cluster, as stored in its Secret.
 type Credential struct {
-	Cluster string // the cluster to which it gives access
-	// Account is the UID of the ServiceAccount for which the token was issued. It is empty if none was issued.
+	Cluster string // the target cluster
+	// Account is the UID of the ServiceAccount that the token was issued for; empty if none was issued.
 	Account string
-	// Own is the UID of the ServiceAccount of the token if no other cluster uses that account; empty: they share Account.
+	// Own is the UID of the token's ServiceAccount if that is a per-cluster account; empty if it is the shared Account.
 	Own     string
-	Expires time.Time // zero: none was issued
-	// Due says why a new one has to be issued, judging by this cluster and the time; empty: it does not.
+	Expires time.Time // zero if none was issued
+	// Due is the reason why a new token is needed, based on this cluster's state and the time; empty if none is.
 	Due string
-	// Extra: the topology does not have this cluster, or no longer has it.
+	// Extra is true if the target cluster is not in the topology.
 	Extra bool
 }
 
-// DueNever is the reason for a credential that was never issued.
+// DueNever is the value of Credential.Due for a token that was never issued.
 const DueNever = "never issued"
 
-// Missing says why the name server of a cluster does not yet run its newest template with all replicas ready. It is empty if it does.
+// Missing returns why the DNS server's rollout is not complete, or "" if all replicas are updated and ready.
 func (a *NameServerState) Missing() string {
 	switch {
 	case a == nil || !a.Exists:
@@ -113,7 +108,7 @@ func (a *NameServerState) Missing() string {
 	return ""
 }
 
-// CredentialFor returns the credential of this cluster's name server for another cluster. If none was seen, it counts as never issued.
+// CredentialFor returns this DNS server's credential for another cluster. A missing one is returned as never issued.
 func (a *NameServerState) CredentialFor(cluster string) Credential {
 	if a != nil {
 		for _, c := range a.Credentials {

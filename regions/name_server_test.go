@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// nameServerCases are invalid topologies with a name server in the clusters. Each replaces the publisher of good/bank.yaml with
-// one, and has one mistake in it. euw1 has no address and no range, so that several problems come at once.
+// nameServerCases each replace the publisher of good/bank.yaml with an in-cluster DNS server that has one mistake. euw1 has no dnsServers
+// or podCIDRs, so several problems are reported at once.
 func nameServerCases() []invalidCase {
 	const listen = `      - serve: {listen: "0.0.0.0:53"}`
 	const images = "image: q:1, forwarder: coredns:1"
@@ -50,7 +50,7 @@ func nameServerCases() []invalidCase {
 	}
 }
 
-// TestNameServerProblems has the problems that need several edits, with their messages.
+// These problems need several edits of good/bank.yaml, so they use another fixture.
 func TestNameServerProblems(t *testing.T) {
 	shop := string(readFile(t, "testdata/good/in-cluster.yaml"))
 	long := strings.Repeat("a", 52)
@@ -76,7 +76,6 @@ func TestNameServerProblems(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-name-server.golden")
 }
 
-// TestSecretsAreNotQuoted: an API server's URL with a password in it is refused without repeating it.
 func TestSecretsAreNotQuoted(t *testing.T) {
 	shop := strings.Replace(string(readFile(t, "testdata/good/in-cluster.yaml")), "https://10.0.1.10", "https://me:hunter2@10.0.1.10", 1)
 	if _, problems := Parse([]byte(shop), "topology.yaml"); len(problems.Errors()) != 1 || strings.Contains(problems.Error(), "hunter2") {
@@ -108,7 +107,7 @@ func TestNameServerInCluster(t *testing.T) {
 	}
 }
 
-// TestCanonical: every good topology is the same after it was written and read again, including zeros that matter.
+// Explicit zeros must survive the round trip too.
 func TestCanonical(t *testing.T) {
 	files, err := filepath.Glob("testdata/good/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -141,7 +140,7 @@ func sameAgain(t rapid.TB, topology *Topology) {
 	}
 }
 
-// TestAnyTopologyIsReadAgain: the same for any sizes, orders and names that YAML could misread.
+// The generated names include some that YAML could parse as other types.
 func TestAnyTopologyIsReadAgain(t *testing.T) {
 	data, err := os.ReadFile("testdata/good/in-cluster.yaml")
 	if err != nil {
@@ -187,7 +186,7 @@ func TestAnyTopologyIsReadAgain(t *testing.T) {
 	})
 }
 
-// onlyVoters reports whether the only mistake is that the number of replicas was changed and the number of voters was not.
+// onlyVoters reports whether the only mistake is a voter count that no longer matches the replicas.
 func onlyVoters(problems Problems) bool {
 	return !slices.ContainsFunc(problems.Errors(), func(p Problem) bool {
 		return p.Code != codeVotersMismatch && p.Code != codeInvalidVoters

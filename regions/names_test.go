@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestLongestNames: the other names in a zone fit too, even if the names of the replicas are short.
+// These names can exceed the limit even if the replicas' names are short.
 func TestLongestNames(t *testing.T) {
 	good := string(readFile(t, "testdata/good/smallest.yaml"))
 	good = strings.NewReplacer("name: shop", "name: s", "name: berlin", "name: b", "{name: b1,", "{name: c,").Replace(good)

@@ -2,7 +2,7 @@ package regions
 
 import "strings"
 
-// suggest returns the hint about an unknown word: the most similar known one, or all of them.
+// suggest suggests the most similar known word, or lists all of them.
 func suggest(word string, known []string) string {
 	if near := nearest(word, known); near != "" {
 		return "did you mean " + near + "?"
@@ -10,9 +10,8 @@ func suggest(word string, known []string) string {
 	return "possible values: " + strings.Join(known, ", ")
 }
 
-// nearest returns the known word that was most likely meant, or nothing if none is similar. It prefers a word that only differs
-// in case, then one with a small edit distance (at most a third of the word), then one with the same beginning. Among equals it
-// returns the first.
+// nearest returns the known word that was most likely meant, or "". It ignores case, and prefers a small edit distance (at most a third
+// of the word) to a common prefix. Ties go to the first.
 func nearest(word string, known []string) string {
 	lower := strings.ToLower(word)
 	best, least := "", max(1, len(word)/3)+1
@@ -32,8 +31,7 @@ func nearest(word string, known []string) string {
 	return ""
 }
 
-// distance returns the edit distance between two words, in bytes: insertions, deletions, changes and swaps of neighbours count
-// one each (optimal string alignment). Words of more than 64 bytes are similar to nothing.
+// distance returns the optimal string alignment distance in bytes. Words longer than 64 bytes match nothing.
 func distance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
 		return max(len(a), len(b))

@@ -10,16 +10,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Numbers that every reader understands in the same way: without leading zeros, which YAML 1.1 reads as octal, without
-// exponents, and without digits separated by _.
+// Numbers that all YAML parsers read alike: no leading zeros (octal in YAML 1.1), exponents or underscores.
 var (
 	plainWhole   = regexp.MustCompile(`^-?(0|[1-9][0-9]*)$`)
 	plainDecimal = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
 )
 
-// numberAs says whether a text at this path may be written as a number without quotes: "number" for quantities, as in
-// Kubernetes manifests, "integer" for zones, which some clouds number; empty: it needs quotes. The path may be one of Parse or
-// of the schema.
+// numberAs returns the JSON Schema type that a string field also accepts unquoted: "number" for quantities, as in Kubernetes manifests,
+// "integer" for availability zones, which some clouds number, and otherwise "". It accepts both Parse paths and schema paths.
 func numberAs(path string) string {
 	owner := parent(path)
 	switch name := owner[strings.LastIndex(owner, ".")+1:]; {
@@ -31,7 +29,7 @@ func numberAs(path string) string {
 	return ""
 }
 
-// isPlainNumber reports whether a text at the path may be written as this number.
+// isPlainNumber reports whether the node is an unquoted number that the string field at path accepts.
 func isPlainNumber(n *yaml.Node, path string) bool {
 	if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!int" && n.ShortTag() != "!!float" {
 		return false
@@ -45,7 +43,7 @@ func isPlainNumber(n *yaml.Node, path string) bool {
 	return false
 }
 
-// describeNumber names a number, and also what YAML reads if that is a different text.
+// describeNumber describes a number, including the value that YAML parses it as if that differs from its text.
 func describeNumber(n *yaml.Node) string {
 	written := "the number " + shorten(n.Value)
 	var value any

@@ -9,7 +9,6 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// numbered is a topology whose quantities and zones are written as most manifests and some clouds have them.
 const numbered = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: shop}
@@ -38,7 +37,6 @@ func TestNumbersStandWhereKubernetesTakesThem(t *testing.T) {
 	assert.NilError(t, compiled(t).Validate(asJSON(t, []byte(numbered))))
 }
 
-// A value that YAML, or another reader of it, takes for another number is refused, and the message says why.
 func TestNumbersThatYAMLSpoils(t *testing.T) {
 	var said strings.Builder
 	for _, edit := range [][2]string{

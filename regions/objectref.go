@@ -10,14 +10,14 @@ type ObjectRef struct {
 	Name       string `json:"name"`
 }
 
-// Is reports whether the object is of this kind of Kubernetes itself, which is in a group without a dot. Others have kinds with
-// the same names: OpenKruise has a StatefulSet, and Knative a Service.
+// Is reports whether the object has this kind in an API group without a dot. Custom resources can reuse kind names: OpenKruise has a
+// StatefulSet, and Knative a Service.
 func (r ObjectRef) Is(kind string) bool {
 	group, _, _ := strings.Cut(r.APIVersion, "/")
 	return r.Kind == kind && !strings.Contains(group, ".")
 }
 
-// IsKind is Is for an object that was built or read.
+// IsKind is ObjectRef.IsBuiltinKind for an unstructured object.
 func IsKind(object map[string]any, kind string) bool {
 	version, _ := object["apiVersion"].(string)
 	has, _ := object["kind"].(string)

@@ -2,31 +2,28 @@ package regions
 
 import "time"
 
-// ObjectState is one object of an overlay, together with its state in the cluster.
+// ObjectState is one object of an overlay, with its live state and dry-run result.
 type ObjectState struct {
 	Ref ObjectRef
-	// Live is the object in the cluster, or nil if it does not exist. The values of Secrets have been replaced by a digest.
+	// Live is the object in the cluster, or nil. Secret values are replaced by a digest.
 	Live map[string]any
-	// After is what the object would become according to the API server (a server-side dry run), or the desired object itself
-	// if there was no dry run.
+	// After is the result of a server-side dry run, or the desired object if there was none.
 	After map[string]any
-	// ClientSide is the reason if there was no dry run: a missing namespace, a missing right, or a webhook with side effects.
+	// ClientSide is the reason why there was no dry run: a missing namespace or permission, or a webhook with side effects.
 	ClientSide string
-	// AppliedBy is the GitOps controller whose marks or field managers the live object has: Argo CD or Flux; empty: none.
+	// AppliedBy is the GitOps controller that manages the live object (Argo CD or Flux), if any.
 	AppliedBy string
-	// Conflicts are fields that other managers own with other values.
+	// Conflicts are fields that other field managers own with different values.
 	Conflicts []FieldConflict
-	// Shared are managers that own fields of ours with the same values, so that only the ownership differs.
+	// Shared are field managers that co-own quorate's fields with the same values.
 	Shared []string
-	// Left are fields that keep the values of others although the overlay has different ones: labels and annotations of the
-	// namespace. They do not count as conflicts.
+	// Left are namespace labels and annotations that keep another manager's value instead of the overlay's. They are not conflicts.
 	Left []FieldConflict
-	// Rejected is the answer of the API server if it refuses the object (an immutable field, an invalid value).
+	// Rejected is the API server's error if it rejects the object, such as for an immutable field.
 	Rejected string
-	// Warnings are the warnings of the API server in the dry run (KEP-1693), sorted.
+	// Warnings are the API server's warnings from the dry run (KEP-1693), sorted.
 	Warnings []string
-	// PodsRefused says why the cluster's security rules refuse the pods of a workload. It is empty if they accept the pods, or
-	// if that could not be asked.
+	// PodsRefused is the reason why security admission rejects a workload's pods; empty if it admits them or could not be checked.
 	PodsRefused string
 }
 
@@ -34,6 +31,6 @@ type ObjectState struct {
 type FieldConflict struct {
 	Manager string
 	Field   string
-	// Time is when the manager wrote last according to managedFields; zero: not known.
+	// Time is the manager's last write according to managedFields; zero if unknown.
 	Time time.Time
 }

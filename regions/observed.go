@@ -2,64 +2,61 @@ package regions
 
 import "time"
 
-// ClusterState is what one cluster was seen to have of the deployment at one moment. Everything in it comes from that cluster's
-// API server.
+// ClusterState is a snapshot of the deployment in one cluster, read from that cluster's API server.
 type ClusterState struct {
 	Cluster       string
 	Region        string
 	ServerVersion string // such as v1.37.2
 	UID           string // the UID of namespace kube-system: the cluster's identity
-	APIServer     string // the URL to which its context leads; empty: not recorded
-	Sandbox       bool   // the cluster has the mark of a sandbox: nothing in it is real
+	APIServer     string // the URL of its kubeconfig context; empty if not recorded
+	Sandbox       bool   // the cluster is marked as a sandbox
 	Namespace     string
 	// NamespaceExists is false before the first installation.
 	NamespaceExists bool
-	// NamespaceTerminating: the namespace is being deleted with everything in it. Nothing can be created there until it is gone.
+	// NamespaceTerminating is true while the namespace is being deleted. Nothing can be created in it.
 	NamespaceTerminating bool
-	StatefulSets         []StatefulSetState // by name, without those being deleted
+	StatefulSets         []StatefulSetState // by name, without terminating ones
 	Pods                 []PodState         // by pool, then ordinal
-	// Ending has the names of the StatefulSets that are being deleted, sorted.
+	// Ending lists the names of the terminating StatefulSets, sorted.
 	Ending []string
-	// LooseRevisions are the pools' ControllerRevisions that no StatefulSet owns, oldest first: their StatefulSet was deleted
-	// around its pods.
+	// LooseRevisions are the pools' orphaned ControllerRevisions, oldest first. They remain when a StatefulSet is deleted with
+	// --cascade=orphan.
 	LooseRevisions []Revision
-	Claims         []ClaimState // by name
-	Kept           []KeptDisk   // the disks that replicas have given up, by the names of their claims
-	Retained       []KeptDisk   // retained PVs that are not among Kept (AddRetained); read only where they are listed or deleted
-	Nodes          []NodeState  // by name; empty if nodes may not be listed
+	Claims         []ClaimState // PVCs, by name
+	Kept           []KeptDisk   // retained PVCs, by name
+	Retained       []KeptDisk   // retained PVs that are not in Kept (AddRetained); only read to list or delete them
+	Nodes          []NodeState  // by name; empty if listing nodes is forbidden
 	Record         Record
-	Lease          *LeaseState // nil: no run ever had it
-	// Authority is the state of the name server inside the cluster. It is nil if the topology has none there, or if it was not
-	// looked at (a watch does not).
+	Lease          *LeaseState // nil if no run has acquired it
+	// Authority is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
 	Authority *NameServerState
-	// Certificates are those of the replicas. It is nil if quorate issues none, or if they were not looked at (a watch does not).
+	// Certificates is the state of the replicas' certificates; nil if quorate issues none, or if they were not read (as in a watch).
 	Certificates *CertificatesState
-	// MemberList is what replicas with empty disks are told. It is nil if runs write none, or if it was not looked at (a watch does not).
+	// MemberList is the list that replicas with empty volumes start with; nil if runs write none, or if it was not read (as in a watch).
 	MemberList *MemberList
-	// Members are those of all clusters, as the database itself lists them. It is nil if it was not asked, or did not say.
+	// Members are the members in all clusters, as the database lists them; nil if the query was skipped or failed.
 	Members DatabaseMembers
-	// Neighbours are the other deployments with a record in this cluster, by namespace and name.
+	// Neighbours are the other deployments with a state ConfigMap in this cluster, by namespace and name.
 	Neighbours []Neighbour
-	// ElsewhereNamespaces are other namespaces of this cluster with a record of the same deployment, sorted: the topology's
+	// ElsewhereNamespaces are the other namespaces with a state ConfigMap of this deployment, sorted. They show that the topology's
 	// namespace was changed.
 	ElsewhereNamespaces []string
-	// NotLooked says, in words for people and sorted, what could not be read for lack of rights: NotLookedElsewhere,
-	// NotLookedNodes. It may exist all the same.
+	// NotLooked describes what could not be read for lack of permissions, sorted, such as UnreadOtherNamespaces or UnreadNodes. Those
+	// objects may still exist.
 	NotLooked []string
-	// ZoneCopy says whether the API server copies a node's zone to the pods that are bound to it. It is empty if that was not
-	// asked, or could not be determined.
+	// ZoneCopy reports whether the API server copies a node's zone label to its pods; empty if not checked or unknown.
 	ZoneCopy ZoneCopy
-	// ZoneCopyUnknown says why that could not be determined. It is empty if it was, or if it was not asked.
+	// ZoneCopyUnknown is the reason why that check was inconclusive, if it was.
 	ZoneCopyUnknown string
-	// Seen has the resource version up to which each resource was seen (pods, statefulsets, …): later writes are based on it.
+	// Seen is the resourceVersion at which each resource (pods, statefulsets, …) was read. Later writes are based on it.
 	Seen map[string]string
 }
 
-// ZoneCopy says whether an API server copies topology.kubernetes.io/zone from a node to its pods (KEP-4742, admission plugin
+// ZoneCopy is whether an API server copies topology.kubernetes.io/zone from a node to its pods (KEP-4742, admission plugin
 // PodTopologyLabels, feature gate PodTopologyLabelsAdmission, on by default since 1.35).
 type ZoneCopy string
 
-// What an API server does with a node's zone.
+// The values of ZoneLabelCopy.
 const (
 	ZoneCopied    ZoneCopy = "copied"
 	ZoneNotCopied ZoneCopy = "not copied"
@@ -92,18 +89,18 @@ type StatefulSetState struct {
 	// ReplicasManagers and PartitionManagers are the field managers that own each field, sorted.
 	ReplicasManagers  []string
 	PartitionManagers []string
-	// ReplicasTime is when the last of ReplicasManagers wrote; zero: not known.
+	// ReplicasTime is the last write by any of ReplicasManagers; zero if unknown.
 	ReplicasTime time.Time
-	// CreateFailure says why the controller could not create a pod, and when that last happened. It is empty if all pods exist,
-	// or if the controller has not said why.
+	// CreateFailure describes the controller's last failure to create a pod, and its time; empty if all pods exist or no failure was
+	// reported.
 	CreateFailure string
 	// Volumes are its volumeClaimTemplates.
 	Volumes []VolumeTemplate
-	// AppliedBy is the tool that applies it again and again, going by its marks and field managers: Argo CD or Flux; empty: none.
+	// AppliedBy is the GitOps controller that manages it (Argo CD or Flux), if any.
 	AppliedBy string
-	// TemplateWriters are the fields of the pod template that managers other than quorate's own have set.
+	// TemplateWriters are the pod template fields that other field managers have set.
 	TemplateWriters []FieldConflict
-	// Epoch is the number of the last run that marked the StatefulSet as its own (Term); 0: none did.
+	// Epoch is that of the last run that fenced the StatefulSet (see Term); 0 if none did.
 	Epoch int
 }
 
@@ -122,30 +119,29 @@ type PodState struct {
 	Revision        string // label controller-revision-hash
 	Phase           string // Pending, Running, Succeeded, Failed
 	Ready           bool
-	Created         time.Time // zero: not known
+	Created         time.Time // zero if unknown
 	ReadySince      time.Time
-	DownSince       time.Time // since when it is not ready, as its cluster says; zero: it is, or nobody knows
+	DownSince       time.Time // when it became unready; zero if it is ready or the time is unknown
 	Terminating     bool
 	IPs             []string
 	Node            string
 	Zone            string // label topology.kubernetes.io/zone of the pod (KEP-4742), else of its node
-	Image           string // of the database's container
+	Image           string // of the database container
 	Restarts        int
-	// Waiting says why the pod is not running, such as ImagePullBackOff, CrashLoopBackOff or Unschedulable. It is empty if no
-	// problem is known.
+	// Waiting is the reason why the pod is not running, such as ImagePullBackOff, CrashLoopBackOff or Unschedulable, if known.
 	Waiting        string
 	WaitingMessage string
-	// Loose has more about a pod that no StatefulSet owns; nil for all others.
+	// Loose is set if no StatefulSet owns the pod.
 	Loose *LoosePod
-	// Return says where the pod of a serving replica could run if it were created again as it is, and ReturnUpdated the same
-	// with the newest template. They are nil if that is not known: nodes may not be listed, or the state is from a watch.
+	// Return is where a serving replica's pod could be scheduled if it were recreated unchanged, and ReturnUpdated the same with the
+	// latest template. They are nil if listing nodes is forbidden, or if the state comes from a watch.
 	Return, ReturnUpdated *Place
 }
 
-// Running reports whether the pod's containers run and it is not being deleted.
+// Running reports whether the pod's containers are running and it is not terminating.
 func (p PodState) Running() bool { return p.Phase == "Running" && !p.Terminating && p.Waiting == "" }
 
-// Up reports whether the replica serves: running, ready, not being deleted, and found by its name.
+// Up reports whether the replica is serving: running, ready, not terminating, and reachable by its DNS name.
 func (p PodState) Up() bool { return p.Running() && p.Ready && (p.Loose == nil || p.Loose.Serves()) }
 
 // ClaimState is one PersistentVolumeClaim of a replica.
@@ -154,75 +150,73 @@ type ClaimState struct {
 	UID   string
 	Phase string // Pending, Bound, Lost
 	Size  string // the requested size, such as 10Gi
-	// Capacity is the size of its file system (status.capacity); empty: it has no volume yet. Class is its StorageClass.
+	// Capacity is status.capacity; empty if the PVC is unbound. Class is its StorageClass.
 	Capacity, Class string
-	// Resize is set while Capacity is less than Size. What only Events tell is missing from a watch.
+	// Resize is set while Capacity is less than Size. A state from a watch lacks the details that come from Events.
 	Resize Resize
-	// Terminating: it is being deleted, which completes once no pod uses it any more (GoingClaims).
+	// Terminating is true if the PVC is being deleted, which completes once no pod uses it (see TerminatingPVCs).
 	Terminating bool
-	Volume      string // the name of its PersistentVolume; empty: it has none yet
-	// Reclaim is what happens to the volume once the claim is gone: Retain, Delete or Recycle. It is only read for claims that
-	// are being deleted; empty: not known.
+	Volume      string // the name of its PV; empty if unbound
+	// Reclaim is the PV's reclaim policy: Retain, Delete or Recycle. It is only read for terminating PVCs; empty if unknown.
 	Reclaim string
-	// NodeGone is the node to which its volume is tied, if the API server no longer has that node. It is only read for replicas whose
-	// pods do not run.
+	// NodeGone is the node that the PV is pinned to, if that node no longer exists. It is only read for replicas that are not running.
 	NodeGone string
 }
 
-// LeaseState is the Lease that keeps a second run out of a cluster (coordination.k8s.io/v1).
+// LeaseState is one cluster's Lease (coordination.k8s.io/v1) of the deployment lock.
 type LeaseState struct {
-	Holder          string // empty: released
-	HolderInfo      string // host, command and start of the holder, for people
+	Holder          string // empty if released
+	HolderInfo      string // the holder's host, command and start time, for display
 	RenewTime       time.Time
 	DurationSeconds int
 	Transitions     int
 	ResourceVersion string
-	Term            *Term // nil: no run has set it
+	Term            *Term // nil if no run has set it
 }
 
-// Expires returns when another run may take the Lease, unless it is renewed before, by the holder's clock.
+// Expires returns when another run may acquire the Lease unless it is renewed, by the holder's clock.
 func (l LeaseState) Expires() time.Time {
 	return l.RenewTime.Add(time.Duration(l.DurationSeconds) * time.Second)
 }
 
-// Record is what quorate has recorded in the cluster, in a ConfigMap.
+// Record is the content of the ConfigMap in which quorate stores its state in each cluster.
 type Record struct {
 	Exists    bool
 	Inventory []ObjectRef       // every object that quorate owns in this cluster, sorted
-	Clusters  map[string]string // every cluster of the deployment → its UID
+	Clusters  map[string]string // the UID of every cluster of the deployment, by name
 	Database  DatabaseRecord
-	// Upgrade is an upgrade of the database that is not final yet; nil: none.
+	// Upgrade is the unfinalized database upgrade, if any.
 	Upgrade *UpgradeRecord
-	// Control is what people told runs.
+	// Control holds the pause and the approvals.
 	Control Control
-	// Runs are the latest runs.
+	// Runs is the history of the latest runs.
 	Runs Runs
-	// Topologies are the topologies of these runs.
+	// Topologies are the topologies of those runs.
 	Topologies Topologies
-	// Changes are what these runs set out to change, the latest first.
+	// Changes are the planned changes of those runs, newest first.
 	Changes []RunChanges
-	// Evacuations has what was said about clusters whose replicas have to stay away, by cluster.
+	// Evacuations has the latest evacuation or restore of each cluster.
 	Evacuations map[string]Evacuation
-	// Rebuilt has what was said about clusters that were rebuilt, by cluster.
+	// Rebuilt has the rebuilt clusters, by name.
 	Rebuilt map[string]Rebuilt
-	// Returning has, by pool, the number of replicas that the database counts on although their disks are lost: the cluster was
-	// emptied, and a run began to bring them back.
+	// Returning is, by pool, the number of replicas that a run began to restore in an emptied cluster. They are still members, although
+	// their volumes are lost.
 	Returning map[string]int
 	// Drills are the latest drills.
 	Drills []DrillRecord
-	// DrillNotes has more about them.
+	// DrillNotes has further details of those drills.
 	DrillNotes []DrillNote
-	// Epoch is the number of the run that wrote last (Term); 0: it had none.
+	// Epoch is that of the last run that wrote (see Term); 0 if it had none.
 	Epoch int
-	// Trust says which authorities the replicas of this cluster trust.
+	// Trust has the CAs that this cluster's replicas trust.
 	Trust TrustRecord
-	// Restart are restarts that people asked for and that are not finished; nil where there are none.
+	// Restart has the unfinished restarts, if any.
 	Restart *RestartRecord
-	// Moves are the replicas of this cluster that are half in or half out.
+	// Moves are the unfinished membership changes of this cluster's replicas.
 	Moves []Move
-	// Left are the disks that were given up under their own names.
+	// Left are the volumes that were retained under their original PVC names.
 	Left []GivenUp
-	// Discarded are the disks that a run began to delete, under the names that their claims had then.
+	// Discarded are the volumes that a run began to delete, under the PVC names that they had then.
 	Discarded []GivenUp
 	// ScaleIn is the scale-in protection setting, and the removal that a user has approved.
 	ScaleIn ScaleInRecord
@@ -232,18 +226,18 @@ type Record struct {
 	Removed RemovedClusters
 }
 
-// UpgradeRecord is an upgrade that can still be taken back.
+// UpgradeRecord is a database upgrade that can still be rolled back.
 type UpgradeRecord struct {
-	From string `json:"from"` // the version at which the data is kept, such as 25.4
+	From string `json:"from"` // the version of the data format, such as 25.4
 	Run  string `json:"run"`  // the run that began the upgrade
-	// Since is when the last replica was updated; zero while some are not.
+	// Since is when the last replica was updated; zero until then.
 	Since time.Time `json:"since,omitzero"`
 }
 
-// DatabaseRecord is what is known about the database's only initialisation.
+// DatabaseRecord is the recorded state of the database's one-time initialisation.
 type DatabaseRecord struct {
-	// The intent is recorded before init runs, so that a crash between init and its record is noticed: the run's ID, and the
-	// replica in slot 0 that it chose.
+	// IntentRun and IntentReplica are the run and the replica (seed 0) that initialise the database. They are recorded before init runs,
+	// so that a crash before ClusterID is recorded can be detected.
 	IntentRun     string `json:"intentRun,omitempty"`
 	IntentReplica string `json:"intentReplica,omitempty"`
 	// ClusterID is the database's own cluster ID, recorded after init.
@@ -252,13 +246,12 @@ type DatabaseRecord struct {
 	Installed string `json:"installed,omitempty"`
 	// Zone is the DNS zone in which the replicas advertise their names.
 	Zone string `json:"zone,omitempty"`
-	// Slots are the replicas behind the seed names, slot 0 first.
+	// Slots are the replicas behind the seed DNS names, in seed order.
 	Slots []ReplicaID `json:"slots,omitempty"`
-	// Unverified is the run that began to take replicas down or to add some, and has not yet checked the database afterwards.
-	// It is empty once that is done.
+	// Unverified is the run that began to take down or add replicas, until it has checked database health afterwards.
 	Unverified string `json:"unverified,omitempty"`
-	// Released are the pools of this cluster whose partition was released, sorted. If a pool's partition has its owner again,
-	// the pool is no longer released, even if it is in this list.
+	// Released are this cluster's pools whose partition is no longer pinned, sorted. A pool whose partition is owned by quorate again is
+	// not released, even if it is listed.
 	Released []string `json:"released,omitempty"`
 }
 
@@ -266,11 +259,11 @@ type DatabaseRecord struct {
 type Neighbour struct {
 	Deployment string
 	Namespace  string
-	Zone       string // empty if its record does not say
+	Zone       string // its DNS zone; empty if not recorded
 }
 
-// RecordName returns the name of the record's ConfigMap in every cluster, and of the Lease that keeps a second run out.
+// RecordName returns the name of the state ConfigMap and of the lock's Lease.
 func RecordName(deployment string) string { return "quorate-" + deployment }
 
-// DrillName returns the name of the objects with which a drill keeps pods away.
+// DrillName returns the name of the objects with which a drill keeps pods down.
 func DrillName(deployment string) string { return "quorate-drill-" + deployment }

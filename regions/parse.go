@@ -2,12 +2,11 @@ package regions
 
 import "reflect"
 
-// Parse reads a topology: it decodes strictly, fills in defaults and validates, and returns all problems at once in the order
-// of the file. The topology is nil if there was nothing to decode (no YAML, an empty file, a file of another kind, several
-// documents), or far too much. Otherwise it is returned even if it is invalid, but must not be used unless Problems.Errors is
-// empty. The file's name only appears in messages.
+// Parse decodes a topology strictly, applies defaults and validates it. It returns all problems at once, in file order. The topology is
+// nil if the input is not YAML, empty, of another kind, several documents, or far too large. Otherwise it is returned even if invalid,
+// but must not be used unless Problems.Errors is empty. The file name is only used in messages.
 //
-// The same bytes always give the same result.
+// The result is deterministic.
 func Parse(data []byte, file string) (*Topology, Problems) {
 	t, problems := decodeAndValidate(data, file)
 	return t, hintAtInvisible(problems, data)

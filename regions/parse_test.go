@@ -17,7 +17,7 @@ func readFile(t testing.TB, path string) []byte {
 	return data
 }
 
-// good parses a topology that must be valid.
+// good parses a valid topology from testdata/good.
 func good(t testing.TB, name string) (*Topology, Problems) {
 	t.Helper()
 	topology, problems := Parse(readFile(t, "testdata/good/"+name), name)
@@ -81,7 +81,6 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestWrittenValuesAreKept shows that defaults replace nothing that is written.
 func TestWrittenValuesAreKept(t *testing.T) {
 	topology, _ := good(t, "bank.yaml")
 	r := topology.Spec.Rollout
@@ -101,7 +100,6 @@ func TestWrittenValuesAreKept(t *testing.T) {
 	}
 }
 
-// TestDesignExample reads the example of the design, whose values that are not built yet are refused as such.
 func TestDesignExample(t *testing.T) {
 	topology, problems := Parse(readFile(t, "testdata/bad/not-supported-yet.yaml"), "topology.yaml")
 	if topology == nil {
@@ -109,7 +107,7 @@ func TestDesignExample(t *testing.T) {
 	}
 	var got []string
 	for _, p := range problems.Errors() {
-		if p.Code == codeNotForProfile { // storage and resources, which the base has
+		if p.Code == codeNotForProfile { // storage and resources, which spec.base defines
 			continue
 		}
 		if p.Code != codeNotSupportedYet {

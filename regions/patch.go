@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Problem says why kustomize would not accept the text as this patch, and what to do. Both are empty if it would.
+// Problem returns why kustomize would reject text as this patch, and a hint. Both are empty if it is valid.
 func (p Patch) Problem(text string) (problem, hint string) {
 	problem, hint = p.check(text)
 	if problem == "" {
@@ -58,7 +58,7 @@ func (p Patch) check(text string) (problem, hint string) {
 	}
 }
 
-// operations checks a patch that is a list of operations (RFC 6902).
+// operations checks a list of RFC 6902 operations.
 func (p Patch) operations(list *yaml.Node) (problem, hint string) {
 	if p.Target == nil {
 		return "a JSON patch (a list of operations) requires a target", "add a target next to the patch, such as target: {kind: " +
@@ -74,8 +74,7 @@ func (p Patch) operations(list *yaml.Node) (problem, hint string) {
 	return "", ""
 }
 
-// manifest checks a patch that is a part of a manifest. It is merged into the objects of the same kind and name, or into those
-// that match the target.
+// manifest checks a partial manifest, which is merged into the objects that match its kind and name, or the target.
 func (p Patch) manifest(top *yaml.Node) (problem, hint string) {
 	for _, f := range []struct {
 		name, value string

@@ -10,9 +10,8 @@ import (
 	"strconv"
 )
 
-// ParseCertificates reads the certificates in a PEM file of any encoding. Anything else in the file is an error, so that a key
-// that is there by mistake is not treated as public. A certificate that most readers of PEM would silently skip is an error
-// too.
+// ParseCertificates parses the certificates in a PEM file of any text encoding. Other PEM blocks are an error, so that a stray private
+// key is never treated as public. So is a malformed block that most PEM parsers would silently skip.
 func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
 	data = InUTF8(data)
 	var out []*x509.Certificate
@@ -59,7 +58,7 @@ func MissingIssuer(chain, trusted []*x509.Certificate) (string, bool) {
 	return "", false
 }
 
-// skipped reports a block that a reader has skipped: after the given place in the text, more blocks begin or end than it has read.
+// skipped returns an error if text[from:] has more BEGIN or END markers than the number of blocks read.
 func skipped(text []byte, from, read int) error {
 	const begin, end, lineEnd = "-----BEGIN ", "-----END ", "-----"
 	part := text[from:]

@@ -19,7 +19,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// somebody returns the certificate of an authority, as PEM.
 func somebody(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -32,7 +31,7 @@ func somebody(t *testing.T) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// Whatever a file of certificates went through, all of them are read, or the error says where one was lost.
+// Either all certificates are parsed, or the error names the line where one was lost.
 func TestParseCertificates(t *testing.T) {
 	one, two := somebody(t), somebody(t)
 	wide := func(mark string) string {

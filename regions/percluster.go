@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// ImageOf returns the database's image in a cluster.
+// ImageOf returns the database image in a cluster.
 func (t *Topology) ImageOf(c Cluster) string { return cmp.Or(c.Image, t.Spec.Image) }
 
-// StorageOf returns the volume of each replica in a cluster.
+// StorageOf returns the storage settings in a cluster.
 func (t *Topology) StorageOf(c Cluster) Storage {
 	return Storage{Size: cmp.Or(c.Storage.Size, t.Spec.Storage.Size), ClassName: cmp.Or(c.Storage.ClassName, t.Spec.Storage.ClassName)}
 }
 
-// ResourcesOf returns the requests and limits in a cluster: those for all clusters, with the cluster's own quantities taking precedence.
+// ResourcesOf returns the requests and limits in a cluster: spec.resources with the cluster's overrides.
 func (t *Topology) ResourcesOf(c Cluster) Resources {
 	return Resources{
 		Requests: overlaid(t.Spec.Resources.Requests, c.Resources.Requests),
@@ -36,16 +36,16 @@ func overlaid(all, own map[string]string) map[string]string {
 	return out
 }
 
-// Addition is a component or a patch that a topology adds to a cluster. Path is where it is written, such as spec.patches[0].
-// Component is the component's directory; empty: it is a Patch.
+// Addition is a kustomize component or patch that applies to a cluster. Path is its location in the topology, such as spec.patches[0].
+// Component is the component's directory, or empty for a Patch.
 type Addition struct {
 	Path      string
 	Component string
 	Patch     Patch
 }
 
-// AdditionsOf returns the additions to a cluster in the order in which they apply: components before patches, and those for all
-// clusters before its own.
+// AdditionsOf returns a cluster's customizations in the order in which they apply: components before patches, and global ones before the
+// cluster's own.
 func (t *Topology) AdditionsOf(cluster string) []Addition {
 	var components, patches []Addition
 	add := func(owner string, dirs []string, list []Patch) {
@@ -67,7 +67,7 @@ func (t *Topology) AdditionsOf(cluster string) []Addition {
 	return append(components, patches...)
 }
 
-// WithAdditions returns the topology with these additions to one cluster, and without any others.
+// WithAdditions returns the topology with only these customizations, on one cluster.
 func (t *Topology) WithAdditions(cluster string, additions []Addition) *Topology {
 	out := *t
 	out.Spec.Components, out.Spec.Patches, out.Spec.Regions = nil, nil, nil

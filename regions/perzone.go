@@ -6,21 +6,20 @@ import (
 	"strings"
 )
 
-// SetPerZone reports whether every zone of a cluster has a StatefulSet of its own (locality.zone statefulSetPerZone), for API
-// servers that do not copy a node's zone to its pods. A pool is then named <deployment>-<zone>. The replicas of a cluster are
-// placed in its zones in turn, in the listed order: the first of each zone, then the second of each, like the pods of a single
-// StatefulSet that is spread over the zones.
+// SetPerZone reports whether each availability zone has its own StatefulSet, named <deployment>-<zone> (locality.zone
+// statefulSetPerZone). This is for API servers that do not copy a node's zone label to its pods. Replicas are assigned to the zones
+// round-robin, in the declared order.
 func (t *Topology) SetPerZone() bool {
 	return t.Spec.Locality.Zone == zoneBySet && t.bringsManifests()
 }
 
-// bringsManifests reports whether the StatefulSets come from the profile and not from the user.
+// bringsManifests reports whether the StatefulSets come from the profile instead of spec.base.
 func (t *Topology) bringsManifests() bool { return t.Spec.Base == "" && t.database().BringsManifests }
 
 func (t *Topology) zonePool(zone string) string { return t.Metadata.Name + "-" + zone }
 
-// zonePools returns a cluster's pools, one per zone, in the order of its zones. The cluster's replicas are spread evenly, and
-// the remainder goes to the first zones, so that one more replica changes only one pool.
+// zonePools returns one pool per availability zone, in the declared order. The remainder of an uneven split goes to the first zones, so
+// that adding a replica changes only one pool.
 func (t *Topology) zonePools(c Cluster) []PoolSize {
 	var pools []PoolSize
 	for i, zone := range c.Zones {
@@ -33,9 +32,8 @@ func (t *Topology) zonePools(c Cluster) []PoolSize {
 	return pools
 }
 
-// FormerPools returns the names that a cluster's StatefulSets would have with another value of locality.zone. If one of them
-// exists, it belongs to this deployment, and its replicas would be left behind. It is empty if the user's own manifests name
-// the StatefulSets.
+// FormerPools returns the names that a cluster's StatefulSets would have with a different locality.zone. If one exists, it belongs to
+// this deployment, and its replicas would be abandoned. The result is empty with spec.base.
 func (t *Topology) FormerPools(c Cluster) []string {
 	if !t.bringsManifests() {
 		return nil
@@ -50,8 +48,7 @@ func (t *Topology) FormerPools(c Cluster) []string {
 	return out
 }
 
-// IsFormerPool reports whether a StatefulSet of the deployment has a name that is only possible with another value of
-// locality.zone, whatever the zones were then.
+// IsFormerPool reports whether a StatefulSet's name is only possible with a different locality.zone, whatever the zones were then.
 func (t *Topology) IsFormerPool(name string) bool {
 	if !t.bringsManifests() {
 		return false
@@ -62,9 +59,8 @@ func (t *Topology) IsFormerPool(name string) bool {
 	return strings.HasPrefix(name, t.Metadata.Name+"-")
 }
 
-// CompareUpdates orders two replicas of a cluster as an update does: pool by pool, the highest ordinal first. With a
-// StatefulSet for each zone it goes through the zones in turn, beginning with the replica that was added last, which is the
-// same order as with a single StatefulSet.
+// CompareUpdates orders two replicas of a cluster for an update: by pool, highest ordinal first. With a StatefulSet per zone it
+// alternates between the zones, starting with the newest replica, which gives the same order as a single StatefulSet.
 func (t *Topology) CompareUpdates(c Cluster, a, b ReplicaID) int {
 	if t.SetPerZone() {
 		return t.CompareGrowth(c, b, a)
@@ -72,8 +68,8 @@ func (t *Topology) CompareUpdates(c Cluster, a, b ReplicaID) int {
 	return cmp.Or(t.comparePools(c, a, b), b.Ordinal-a.Ordinal)
 }
 
-// CompareGrowth orders two replicas of a cluster in the order in which they are added: pool by pool, the lowest ordinal first,
-// and with a StatefulSet for each zone through the zones in turn.
+// CompareGrowth orders two replicas of a cluster for a scale-up: by pool, lowest ordinal first. With a StatefulSet per zone it alternates
+// between the zones.
 func (t *Topology) CompareGrowth(c Cluster, a, b ReplicaID) int {
 	if t.SetPerZone() {
 		return cmp.Or(a.Ordinal-b.Ordinal, t.comparePools(c, a, b))
@@ -93,7 +89,7 @@ func (t *Topology) comparePools(c Cluster, a, b ReplicaID) int {
 	return cmp.Or(place(a)-place(b), cmp.Compare(a.Pool, b.Pool))
 }
 
-// zoneOf returns the zone in which a replica is declared. It is empty if there is none.
+// zoneOf returns a replica's declared availability zone, or "".
 func (t *Topology) zoneOf(c Cluster, id ReplicaID) string {
 	if !t.SetPerZone() {
 		return c.declaredZone(id.Ordinal)

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// perZoneText returns the good topology with a StatefulSet for each zone.
+// perZoneText returns good/bank.yaml with a StatefulSet per zone, and the given old/new replacements.
 func perZoneText(t testing.TB, edits ...string) string {
 	t.Helper()
 	edits = append([]string{"{zone: podLabel}", "{zone: statefulSetPerZone}"}, edits...)
@@ -53,7 +53,6 @@ func TestPoolsPerZone(t *testing.T) {
 	}
 }
 
-// Names are made of zones, so that a zone has to be part of one; each problem has its place.
 func TestZonesThatCannotNameASet(t *testing.T) {
 	long := strings.Repeat("a", 44)
 	tests := []struct {
@@ -91,11 +90,11 @@ func TestZonesThatCannotNameASet(t *testing.T) {
 	}
 }
 
-// perZoneCluster draws a cluster and the same one with a StatefulSet for all its zones.
+// perZoneCluster generates a cluster, and topologies for it with a StatefulSet per zone and with a single one.
 func perZoneCluster(r *rapid.T) (perZone, one *Topology, c Cluster) {
 	var zones []string
 	for i := range rapid.IntRange(1, 5).Draw(r, "zones") {
-		zones = append(zones, fmt.Sprintf("z%d", (i*7+3)%5)) // listed in no alphabetical order
+		zones = append(zones, fmt.Sprintf("z%d", (i*7+3)%5)) // not in alphabetical order
 	}
 	c = Cluster{Name: "c1", Zones: zones, Replicas: rapid.IntRange(0, 17).Draw(r, "replicas")}
 	make := func(way string) *Topology {
@@ -106,8 +105,8 @@ func perZoneCluster(r *rapid.T) (perZone, one *Topology, c Cluster) {
 	return make(zoneBySet), make(zoneByPodLabel), c
 }
 
-// TestPerZoneProperty: names are unique; the spread is even; growing moves and renames nobody; and
-// replicas are updated and added in the zones' order that one set has.
+// Names are unique, zones are balanced, a scale-up moves or renames no replica, and updates and scale-ups visit the zones in the same
+// order as with a single StatefulSet.
 func TestPerZoneProperty(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		top, one, c := perZoneCluster(r)
@@ -161,7 +160,6 @@ func zonesInOrder(t *Topology, order func(a, b Replica) int) []string {
 	return out
 }
 
-// A StatefulSet that was made under another locality.zone is known by its name.
 func TestFormerPools(t *testing.T) {
 	perZone, one := parsed(t, perZoneText(t)), parsed(t, string(readFile(t, "testdata/good/bank.yaml")))
 	generic := parsed(t, string(readFile(t, "testdata/good/generic.yaml")))
@@ -191,7 +189,7 @@ func TestFormerPools(t *testing.T) {
 	}
 }
 
-// Replicas that were seen in a cluster are in the zones of their sets.
+// Observed replicas are in the zone of their StatefulSet.
 func TestLiveLayoutPerZone(t *testing.T) {
 	top := parsed(t, perZoneText(t))
 	state := ClusterState{Cluster: "use1", StatefulSets: []StatefulSetState{{Name: "bank-us-east1-c", Replicas: 2}}}

@@ -7,47 +7,46 @@ import (
 	"strings"
 )
 
-// NodeState is one node.
+// NodeState is the observed state of a node.
 type NodeState struct {
 	Name     string
 	Zone     string // label topology.kubernetes.io/zone
 	Region   string // label topology.kubernetes.io/region
 	Ready    bool
 	Cordoned bool
-	Leaving  bool // it is being deleted
+	Leaving  bool // the node is being deleted
 }
 
-// TakesPods reports whether new pods may be placed on the node, now or once it is ready.
+// TakesPods reports whether new pods can be scheduled on the node, now or once it is ready.
 func (n NodeState) TakesPods() bool { return !n.Cordoned && !n.Leaving }
 
-// What ClusterState.NotLooked may say about places.
+// Entries of ClusterState.NotLooked that affect schedulability.
 const (
 	NotLookedNodes = "nodes"
-	// NotLookedVolumes: it mattered from where volumes can be reached, but they may not be read.
+	// NotLookedVolumes means that the PVs' node affinity was needed, but reading PVs is forbidden.
 	NotLookedVolumes = "volumes, so it takes each disk to be in the zone where its replica runs"
 )
 
-// Place says whether some node could take a replica's pod if it were created again. It does not consider how much room a node has left.
+// Place is whether a replica's pod could be scheduled if it were recreated. It ignores the nodes' free capacity.
 type Place struct {
-	Node string // a node that could, preferably the pod's own; empty: none
-	Bars []Bar  // why each node cannot take the pod, if none can; sorted
+	Node string // a feasible node, preferably the pod's current one; empty if there is none
+	Bars []Bar  // why each node was filtered out, if none is feasible; sorted
 }
 
-// Bar is a reason why some nodes do not take a pod.
+// Bar is a reason why some nodes cannot run a pod.
 type Bar struct {
-	Why   string   // such as BarCordoned
+	Why   string   // such as FilterCordoned
 	Nodes []string // sorted
 }
 
-// The reasons that only concern a node itself.
+// The reasons that depend only on the node.
 const (
 	BarCordoned = "cordoned"
 	BarNotReady = "not ready"
 	BarLeaving  = "being deleted"
 )
 
-// NewPlace returns a place from the reasons why each node does not take a pod; an empty reason means that it does. The pod's
-// own node comes before others.
+// NewPlace builds the result from each node's filter reason; an empty reason marks a feasible node. It prefers the pod's own node.
 func NewPlace(own string, bars map[string]string) *Place {
 	why := map[string][]string{}
 	free := ""
@@ -69,7 +68,7 @@ func NewPlace(own string, bars map[string]string) *Place {
 	return p
 }
 
-// String returns the reasons for all nodes, such as "cordoned: a, b; not ready: c".
+// String returns the feasible node, or else the filter reasons, such as "cordoned: a, b; not ready: c".
 func (p Place) String() string {
 	const shown = 3
 	if p.Node != "" {

@@ -34,9 +34,9 @@ type PlannedWrite struct {
 type Precheck struct {
 	// Denied has the API server's message for each write that admission denies, other than by a ResourceQuota.
 	Denied map[WriteKey]string
-	// OverQuota has it for each write that exceeds a ResourceQuota at today's usage.
+	// OverQuota has the message for each write that exceeds a ResourceQuota at the current usage.
 	OverQuota map[WriteKey]string
-	// Unchecked has it for each write that cannot be dry-run, because a webhook has side effects.
+	// Unchecked has the message for each write that cannot be dry-run, because a webhook has side effects.
 	Unchecked map[WriteKey]string
 	// Quotas are the namespace's ResourceQuotas. QuotasHidden is set if they may not be listed.
 	Quotas       []Quota

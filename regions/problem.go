@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Severity distinguishes errors, which make a topology invalid, from warnings, and from notes, which tell the reader what was computed.
+// Severity distinguishes errors, which make a topology invalid, from warnings and informational notes.
 type Severity string
 
 // The severities of a Problem.
@@ -16,7 +16,7 @@ const (
 	SeverityNote    Severity = "note"
 )
 
-// Problem is one thing that is wrong with a topology, with its place and advice.
+// Problem is one validation finding, with its location and a hint.
 type Problem struct {
 	Severity Severity `json:"severity"`
 	Code     string   `json:"code"`           // stable, such as duplicate-cluster
@@ -26,7 +26,7 @@ type Problem struct {
 	Hint     string   `json:"hint,omitempty"`
 }
 
-// String returns one line: place, code, message, hint.
+// String returns the location, code, message and hint on one line.
 func (p Problem) String() string {
 	s := p.Code + ": " + p.Message
 	if p.Path != "" && !strings.HasPrefix(p.Message, p.Path+" ") && !strings.HasPrefix(p.Message, p.Path+":") {
@@ -41,20 +41,19 @@ func (p Problem) String() string {
 	return OneLine(s)
 }
 
-// Problems are all problems that were found, in the order of the file.
+// Problems is a list of problems in file order.
 type Problems []Problem
 
 // Errors returns the problems that make a topology invalid.
 func (ps Problems) Errors() Problems { return ps.with(SeverityError) }
 
-// Warnings returns the problems that do not make it invalid.
+// Warnings returns the problems with SeverityWarning.
 func (ps Problems) Warnings() Problems { return ps.with(SeverityWarning) }
 
-// Notes returns what Parse computed, such as a promise that was not written. These are not faults.
+// Notes returns the informational problems, such as a defaulted survival goal.
 func (ps Problems) Notes() Problems { return ps.with(SeverityNote) }
 
-// OnlyUnknownFields reports whether the only errors are unknown fields. A later version may have written these, and the rest of
-// the topology is valid.
+// OnlyUnknownFields reports whether all errors are unknown fields, which a newer quorate may have written.
 func (ps Problems) OnlyUnknownFields() bool {
 	errs := ps.Errors()
 	return len(errs) > 0 && !slices.ContainsFunc(errs, func(p Problem) bool { return p.Code != codeUnknownField })
@@ -70,7 +69,7 @@ func (ps Problems) with(s Severity) Problems {
 	return out
 }
 
-// Error lists every problem on a line of its own, so that Problems can be returned as an error.
+// Error lists one problem per line.
 func (ps Problems) Error() string {
 	lines := make([]string, len(ps))
 	for i, p := range ps {

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// cockroach writes a CockroachDB topology with the given survive line and layout.
+// cockroach returns a topology with the given survive field and layout.
 func cockroach(survive string, layout shape) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `apiVersion: quorate.dev/v1alpha1
@@ -35,8 +35,7 @@ spec:
 	return b.String()
 }
 
-// TestComputedPromiseIsTheStrongest shows that a promise which is not written is
-// kept by the layout, that no stronger one would be, and that writing it out changes nothing.
+// The layout meets the default goal and no stronger one, and setting that goal explicitly changes nothing.
 func TestComputedPromiseIsTheStrongest(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zones := rapid.SliceOfN(rapid.IntRange(0, 3), 1, 3)
@@ -70,8 +69,6 @@ func TestComputedPromiseIsTheStrongest(t *testing.T) {
 	})
 }
 
-// TestComputedPromiseNeedsItsVoters shows that four replicas promise no region by
-// themselves: CockroachDB would want five voters for it.
 func TestComputedPromiseNeedsItsVoters(t *testing.T) {
 	topology, problems := Parse([]byte(cockroach("{}", shape{{1}, {1}, {1}, {1}})), "")
 	if errs := problems.Errors(); len(errs) > 0 || topology.Spec.Survive.Failure != FailureZone || topology.Spec.Survive.Voters != 3 {
@@ -79,7 +76,6 @@ func TestComputedPromiseNeedsItsVoters(t *testing.T) {
 	}
 }
 
-// TestPromiseHints has the advice on promises that a layout cannot keep. Each piece of advice is followed, and must then be enough.
 func TestPromiseHints(t *testing.T) {
 	tests := []struct {
 		name          string
@@ -139,7 +135,6 @@ func TestPromiseHints(t *testing.T) {
 	golden.Assert(t, said.String(), "hints-promises.golden")
 }
 
-// TestHiddenZones shows that a database which does not know its zones cannot promise to survive the loss of one.
 func TestHiddenZones(t *testing.T) {
 	text := strings.Replace(cockroach("{failure: zone}", shape{{1, 1, 1}}), "  survive:", "  locality: {zone: none}\n  survive:", 1)
 	_, problems := Parse([]byte(text), "")

@@ -153,7 +153,7 @@ func matchingItem(list []any, item any, index int) any {
 func FractionalSize(size string) (problem, hint string) {
 	q, valid := parseQuantity(size)
 	if !valid || q.CmpInt64(leastBytes) < 0 || q.CmpInt64(q.Value()) >= 0 {
-		return "", "" // for a size below 1Mi, see WrongUnit
+		return "", "" // for a size below 1Mi, see ExplainWrongUnit
 	}
 	unit, suffix := int64(1<<20), "Mi"
 	if q.Value() >= 100<<30 {

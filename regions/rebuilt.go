@@ -5,23 +5,22 @@ import (
 	"time"
 )
 
-// Rebuilt records that a person said that the Kubernetes cluster behind a name was rebuilt: another cluster answers since then,
-// but belongs to the deployment. Clusters that were silent at the time still have a former UID in their record; this says which
-// one replaced it.
+// Rebuilt records a user's confirmation that a cluster was rebuilt: it has a new UID, but still belongs to the deployment. Clusters that
+// were unreachable at the time still record a previous UID, which this entry supersedes.
 type Rebuilt struct {
-	UID    string    `json:"uid"`    // of the cluster that answers since then
-	Former []string  `json:"former"` // of the clusters before it, sorted
+	UID    string    `json:"uid"`    // of the new cluster
+	Former []string  `json:"former"` // the previous UIDs, sorted
 	By     string    `json:"by"`     // the run that recorded it
 	At     time.Time `json:"at"`
 }
 
-// Replaces reports whether this makes a recorded UID a former one of the cluster that answers.
+// Replaces reports whether the rebuild explains why the live UID differs from the recorded one.
 func (r Rebuilt) Replaces(recorded, answers string) bool {
 	return r.UID == answers && slices.Contains(r.Former, recorded)
 }
 
-// RebuiltNow returns the newest such statement about a cluster in the records of the others. It is zero if there is none. The
-// cluster's own record does not count: a wrong cluster may once have been mistaken for this one, and still say so.
+// RebuiltNow returns the newest rebuild of a cluster that the other clusters recorded, or the zero value. The cluster's own entry is
+// ignored: a wrong cluster may once have been mistaken for this one.
 func RebuiltNow(cluster string, states []ClusterState) Rebuilt {
 	var newest Rebuilt
 	for _, s := range states {
@@ -32,12 +31,12 @@ func RebuiltNow(cluster string, states []ClusterState) Rebuilt {
 	return newest
 }
 
-// Empty reports whether a cluster has nothing of the deployment: no record, no StatefulSet, no pod and no volume claim. A
-// record does not count if a run only noted there that it had begun, and died before it created anything.
+// Empty reports whether the cluster has no state ConfigMap, StatefulSet, pod or PVC of the deployment. A state ConfigMap does not count
+// if its run crashed before creating anything.
 func (s ClusterState) Empty() bool {
 	noted := len(s.Record.Inventory)+len(s.Record.Clusters) == 0
 	return (!s.Record.Exists || noted) && len(s.StatefulSets)+len(s.Pods)+len(s.Claims) == 0
 }
 
-// Returns returns how many replicas of a pool are recorded as coming back, limited to those that the topology still has.
+// Returns returns how many replicas of a pool are recorded as being restored, capped at the declared count.
 func (r Record) Returns(pool PoolSize) int { return min(r.Returning[pool.Name], pool.Replicas) }

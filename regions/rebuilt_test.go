@@ -5,7 +5,6 @@ import (
 	"time"
 )
 
-// The newest statement of the other clusters counts. What a cluster says about itself does not.
 func TestRebuiltNow(t *testing.T) {
 	t.Parallel()
 	said := func(cluster, uid string, minute int, former ...string) ClusterState {

@@ -8,42 +8,40 @@ import (
 	"strings"
 )
 
-// Limits of the search for the smallest change. They keep validation fast even for large layouts; if the search reaches them,
-// nothing is suggested.
+// Limits that keep validation fast for large layouts. If the search reaches one, nothing is suggested.
 const (
-	maxUnits     = 6       // replicas, zones and regions added together
-	maxTries     = 600     // layouts looked at
-	maxTriedWork = 100_000 // total number of members in them, for each choice of settings
+	maxUnits     = 6 // added replicas, zones and regions in total
+	maxTries     = 600
+	maxTriedWork = 100_000 // members in all evaluated layouts, times the number of settings
 )
 
-// repair searches for the smallest change to a topology that makes it keep its promises.
+// repair finds the smallest change with which a topology meets its survival goals.
 //
-// The size of a change is the number of replicas that it adds, plus the zones that it adds to declared clusters, plus the
-// regions; a replica in an added region has a zone of its own. Of two changes with the same size, the one that changes fewer
-// settings is smaller. The settings are maxUnavailable, which may be lowered (only for the promise while updating), and the
-// number of voters (only for model ranges).
+// The size of a change is the number of replicas, zones and regions that it adds; a replica in a new region gets its own zone at no cost.
+// Among changes of equal size, the one that changes fewer settings wins. The settings are a lower maxUnavailable (only for the goal while
+// updating) and the number of voters (only for model ranges).
 type repair struct {
 	t             *Topology
-	failure       Failure // at rest; none or empty: no promise
-	whileUpdating Failure // with maxUnavailable replicas down; none or empty: no promise
+	failure       Failure // the goal in steady state, if any
+	whileUpdating Failure // the goal with maxUnavailable replicas down, if any
 }
 
-// change is what a repair suggests. Zero values leave things as they are.
+// change is a suggested change. Zero values mean no change.
 type change struct {
 	maxUnavailable int
 	voters         int
 	growth         []growth
-	regions        []int // the replicas of each added region, each in a zone of its own
+	regions        []int // the replica count of each new region, with one replica per zone
 }
 
-// growth is what is added to a declared cluster.
+// growth is the replicas and zones added to an existing cluster.
 type growth struct {
 	cluster  string
 	replicas map[string]int // by pool
 	zones    int
 }
 
-// smallest returns the smallest change that keeps the promises, or false if none was found within the limits.
+// smallest returns false if no change within the limits meets the goals.
 func (r repair) smallest() (change, bool) {
 	levels := make([][]change, maxUnits+3)
 	levels[0] = []change{{}}
@@ -75,7 +73,7 @@ func (r repair) smallest() (change, bool) {
 	return change{}, false
 }
 
-// firstSufficient tries all changes of the same size, with more and more settings changed. It returns -1 if none is enough.
+// firstSufficient tries changes of equal size with each choice of settings in turn. It returns -1 if none meets the goals.
 func (r repair) firstSufficient(changes []change, grown []Layout, choices []change) (int, change) {
 	for _, settings := range choices {
 		for i := range changes {
@@ -92,9 +90,9 @@ func (r repair) firstSufficient(changes []change, grown []Layout, choices []chan
 	return -1, change{}
 }
 
-// settings returns the choices of settings: first the present ones, then those that change one of them, then two.
+// settings returns the current settings, then the choices that change one setting, then two.
 func (r repair) settings() []change {
-	voters := []int{0} // the present number, and those that survive the loss of one, two and three
+	voters := []int{0} // 0 keeps the current number
 	if s := r.t.Spec.Survive; s.Model == ModelRanges {
 		for _, n := range []int{3, 5, 7} {
 			if n != s.Voters {
@@ -120,7 +118,7 @@ func (r repair) settings() []change {
 
 func (c change) settingsChanged() int { return min(1, c.maxUnavailable) + min(1, c.voters) }
 
-// isKept reports whether a layout keeps the promises while any down replicas are down during an update.
+// isKept reports whether a layout meets both goals, with down replicas unavailable during an update.
 func (r repair) isKept(l Layout, down int) bool {
 	if l.Model == ModelRanges && l.Voters > len(l.Members) {
 		return false
@@ -133,7 +131,7 @@ func (r repair) isKept(l Layout, down int) bool {
 
 func isPromised(f Failure) bool { return f != "" && f != FailureNone }
 
-// addOne returns the changes that add one more replica or zone.
+// addOne returns the changes that add one more replica or zone to c.
 func (r repair) addOne(c change) []change {
 	var out []change
 	for _, region := range r.t.Spec.Regions {
@@ -162,7 +160,7 @@ func (c change) withRegion() change {
 	return c
 }
 
-// with returns the change with an edit to the growth of one cluster. It shares nothing with the original.
+// with returns a copy of c with one cluster's addition edited.
 func (c change) with(cluster string, edit func(*growth)) change {
 	out := c
 	out.growth = nil
@@ -179,7 +177,7 @@ func (c change) with(cluster string, edit func(*growth)) change {
 	return out
 }
 
-// apply returns the topology after the change, except for its settings.
+// apply returns the changed topology, without the changed settings.
 func (c change) apply(t *Topology) *Topology {
 	out := *t
 	out.Spec.Regions = nil
@@ -217,7 +215,7 @@ func (g growth) apply(c *Cluster) {
 	}
 }
 
-// addedRegion returns a region with one cluster. Its name contains a space, so the file cannot have the same one.
+// addedRegion returns a region with one cluster. Its name contains a space, so it cannot collide with a declared one.
 func addedRegion(t *Topology, nth, size int) Region {
 	c := Cluster{Name: fmt.Sprintf("region %d more", nth), Replicas: size}
 	for i := range size {
@@ -229,8 +227,8 @@ func addedRegion(t *Topology, nth, size int) Region {
 	return Region{Name: c.Name, Clusters: []Cluster{c}}
 }
 
-// signature is equal for topologies that differ only in the names and the order of regions and clusters, so that only one of
-// them has to be checked. A zone that several clusters of a region share keeps its name.
+// signature is equal for topologies that differ only in the names and order of regions and clusters, so that the search evaluates only
+// one of them. A zone that several clusters of a region share keeps its name.
 func signature(t *Topology) string {
 	var all []string
 	for _, region := range t.Spec.Regions {

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sheet is a small topology that these tests write and edit as text, with code of their own.
+// sheet is a small topology that the tests render and edit independently of the code under test.
 type sheet struct {
 	model                  Model
 	clusters               [][]extent // by region
@@ -60,7 +60,6 @@ func (s sheet) clone() sheet {
 	return out
 }
 
-// follow makes the edits that a change asks for.
 func (s sheet) follow(c change) sheet {
 	out := s.clone()
 	for _, g := range c.growth {
@@ -79,7 +78,7 @@ func (s sheet) follow(c change) sheet {
 	return out
 }
 
-// brokenPromises returns the codes by which a layout is refused.
+// brokenPromises returns the codes with which Parse rejects the layout.
 func (s sheet) brokenPromises(t rapid.TB) []string {
 	var out []string
 	_, problems := Parse([]byte(s.text()), "")
@@ -87,7 +86,7 @@ func (s sheet) brokenPromises(t rapid.TB) []string {
 		switch p.Code {
 		case codePromiseNotKept, codeUpdatePromiseNotKept, codeVotersOverReplicas:
 			out = append(out, p.Code)
-		case codeMaxUnavailableQuorum, codeNoReplicas: // another matter
+		case codeMaxUnavailableQuorum, codeNoReplicas: // unrelated to the survival goals
 		default:
 			t.Fatalf("unexpected: %v\n%s", p, s.text())
 		}
@@ -95,7 +94,7 @@ func (s sheet) brokenPromises(t rapid.TB) []string {
 	return out
 }
 
-// broken reports whether a promise is not kept, as Parse would, without its search for what to propose.
+// broken gives the same verdict as Parse, without searching for a suggestion.
 func (s sheet) broken() bool {
 	t := &Topology{Metadata: Metadata{Name: "db"}}
 	t.Spec.Survive = Survive{Model: s.model, Failure: s.failure, Voters: s.voters}
@@ -116,7 +115,7 @@ func (s sheet) broken() bool {
 		isPromised(s.whileUpdating) && !layout.WorstExposure(s.down).Survives[s.whileUpdating]
 }
 
-// edited visits every sheet that is units replicas, zones and regions larger, in any order and more than once.
+// edited visits every layout with units more replicas, zones and regions, possibly more than once.
 func (s sheet) edited(units int, visit func(sheet) bool) bool {
 	if units == 0 {
 		return visit(s)
@@ -142,7 +141,7 @@ func (s sheet) edited(units int, visit func(sheet) bool) bool {
 	return false
 }
 
-// settings returns the sheets with exactly this number of settings changed.
+// settings returns the layouts with exactly this number of settings changed.
 func (s sheet) settings(changed int) []sheet {
 	if changed == 0 {
 		return []sheet{s}
@@ -185,10 +184,9 @@ func drawSheet(t *rapid.T) sheet {
 	return s
 }
 
-// TestSmallestChange makes the proposed change in the text and shows that it is enough. It then tries all smaller changes and
-// shows that none of them is.
+// The suggested change must meet the goals, and no smaller change may.
 func TestSmallestChange(t *testing.T) {
-	most := 25 // searches of everything smaller; thorough with QUORATE_SEEDS
+	most := 25 // exhaustive searches; QUORATE_SEEDS raises the limit
 	if os.Getenv("QUORATE_SEEDS") != "" {
 		most = 10_000
 	}
@@ -216,7 +214,7 @@ func TestSmallestChange(t *testing.T) {
 			}
 			size, settings = found.units(), found.settingsChanged()
 		}
-		for units := range min(size+1, 2) { // more units are many edits: TestSmallestChangeOfMore has them
+		for units := range min(size+1, 2) { // TestLargerSuggestedChangesAreMinimal covers more units
 			for changed := range 3 {
 				if units == size && changed >= settings {
 					break
@@ -248,7 +246,6 @@ func (c change) units() int {
 	return n
 }
 
-// TestSmallestChangeOfMore has the proposals, in words, for layouts that lack more; all smaller ones are tried.
 func TestSmallestChangeOfMore(t *testing.T) {
 	one, group := ModelRanges, ModelQuorumGroup
 	tests := []struct {
@@ -289,7 +286,6 @@ func TestSmallestChangeOfMore(t *testing.T) {
 	golden.Assert(t, said.String(), "smallest-changes.golden")
 }
 
-// TestRepairIsBounded shows that a promise which a large layout cannot keep does not keep anybody waiting.
 func TestRepairIsBounded(t *testing.T) {
 	s := sheet{model: ModelRanges, failure: FailureRegion, whileUpdating: FailureRegion, down: 3, voters: 5}
 	for range 50 {

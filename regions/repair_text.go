@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// text says what to edit, such as "add 1 replica to cluster use1 and write survive.voters: 5". With votersWritten it also names
-// the number of voters of a quorum group, which is that of its replicas.
+// text returns the instruction, such as "add 1 replica to cluster use1 and set survive.voters: 5". If votersSet is true, it includes the
+// new voter count of a quorum group.
 func (c change) text(t *Topology, votersWritten bool) string {
 	var parts []string
 	for _, g := range c.growth {
@@ -27,7 +27,7 @@ func (c change) text(t *Topology, votersWritten bool) string {
 	return strings.Join(parts, "")
 }
 
-// votersAfter returns the number of voters to write, or 0 if it need not be written.
+// votersAfter returns the new value of survive.voters, or 0 if it needs no edit.
 func (c change) votersAfter(t *Topology, written bool) int {
 	if total := len(c.apply(t).Replicas()); t.Spec.Survive.Model == ModelQuorumGroup && written && total != t.Spec.Survive.Voters {
 		return total
@@ -59,7 +59,7 @@ func (g growth) text(t *Topology) []string {
 	return parts
 }
 
-// regionsText groups regions of the same size, the smallest first.
+// regionsText groups regions of equal size, smallest first.
 func (c change) regionsText() []string {
 	bySize := map[int]int{}
 	for _, size := range c.regions {

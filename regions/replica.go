@@ -4,5 +4,5 @@ package regions
 type Replica struct {
 	ID     ReplicaID
 	Region string
-	Zone   string // the declared zone in which the spread should put it; the actual one is in PodState
+	Zone   string // the declared availability zone; the actual one is in PodState
 }

@@ -6,60 +6,60 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// ClusterResources is what a cluster offers to a deployment; preflight judges it. Quantities are in milli-cores of CPU and in
-// bytes of memory and storage.
+// ClusterResources is the capacity that a cluster offers to a deployment, for preflight checks. CPU is in millicores; memory and storage
+// are in bytes.
 type ClusterResources struct {
 	Cluster        string
 	ServerVersion  string
 	StorageClasses []StorageClass // by name
-	Nodes          []NodeRoom     // ready ones that are not cordoned, by name
-	// Scaler is the program that adds nodes when pods need them, such as Karpenter. It is empty if none was seen.
+	Nodes          []NodeRoom     // ready, uncordoned nodes, by name
+	// Scaler is the node autoscaler, such as Karpenter, if one was detected.
 	Scaler string
 	Quotas []Quota // of the namespace, by name and resource
 	Limits []Limit // of the namespace's LimitRanges, for containers
 	Pods   addresses.Pods
-	// Services is nil if nobody asked for it.
+	// Services is nil unless it was requested.
 	Services *addresses.Services
-	// Clock is the API server's clock minus ours, give or take ClockError.
+	// Clock is the API server's clock minus the local one, accurate to within ClockError.
 	Clock, ClockError time.Duration
-	// NotLooked lists what could not be read because rights are missing, sorted: "nodes", "pods of all namespaces", "storage
-	// classes", "quotas", "limit ranges".
+	// NotLooked lists what could not be read for lack of permissions, sorted: "nodes", "pods of all namespaces", "storage classes",
+	// "quotas", "limit ranges".
 	NotLooked []string
 }
 
 // StorageClass is one storage.k8s.io/v1 StorageClass.
 type StorageClass struct {
 	Name, Provisioner string
-	Disk              string // what DiskOf says
+	Disk              string // the result of CloudDiskType
 	Default           bool   // annotation storageclass.kubernetes.io/is-default-class
 	Expandable        bool   // allowVolumeExpansion
 	LateBinding       bool   // volumeBindingMode WaitForFirstConsumer
 }
 
-// NodeRoom is a node with what its pods leave free: what is allocatable minus what is requested.
+// NodeRoom is a node's free capacity: allocatable minus requested.
 type NodeRoom struct {
 	Name, Zone string
 	PodCIDRs   []string
-	CPU        int64 // milli-cores
+	CPU        int64 // millicores
 	Memory     int64 // bytes
 	Pods       int64
 	Labels     map[string]string
-	Taints     []Taint // only those that keep pods without a toleration away
+	Taints     []Taint // only those that prevent scheduling
 }
 
 // Taint is a taint of a node (core/v1 Taint).
 type Taint struct{ Key, Value, Effect string }
 
-// Ground is another name for ClusterResources, which some callers use.
+// Ground is an alias of ClusterResources.
 type Ground = ClusterResources
 
-// Quota is one resource of a ResourceQuota: CPU in milli-cores, everything else in units.
+// Quota is one resource of a ResourceQuota: CPU in millicores, everything else in units.
 type Quota struct {
 	Name, Resource string
 	Hard, Used     int64
 }
 
-// Limit is what a LimitRange says about one resource of a container; nil means that it says nothing. Units are as in Quota.
+// Limit is a LimitRange's bounds for one container resource; nil means unbounded. Units are as in Quota.
 type Limit struct {
 	Name, Resource string
 	Min, Max       *int64

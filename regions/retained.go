@@ -9,7 +9,7 @@ import (
 // ConfigMap names it.
 const NotLookedVolumeList = "the list of PersistentVolumes"
 
-// With adds the disks that have a PV and are not listed yet.
+// With adds the volumes that have a PV and are not listed yet.
 func (v RetainedVolumes) With(disks []GivenUp) RetainedVolumes {
 	for _, disk := range disks {
 		if disk.Volume != "" && !slices.ContainsFunc(v, func(known GivenUp) bool { return known.Volume == disk.Volume }) {
@@ -19,7 +19,7 @@ func (v RetainedVolumes) With(disks []GivenUp) RetainedVolumes {
 	return v
 }
 
-// ForgetVolume removes a PV that is deleted, or has its original reclaim policy again, from Record.Retained.
+// ForgetVolume removes a PV from Retained once it is deleted or has its original reclaim policy again.
 func (r *Record) ForgetVolume(name string) {
 	if r.Retained = slices.DeleteFunc(slices.Clone(r.Retained), func(g GivenUp) bool { return g.Volume == name }); len(r.Retained) == 0 {
 		r.Retained = nil
@@ -40,7 +40,7 @@ func (s ClusterState) keepsVolume(name string) bool {
 }
 
 // AddRetained adds a retained PV to Retained, unless an entry of Kept accounts for it. disk names its replica's original PVC. While that
-// exists the entry has its name; afterwards it has the name of the missing kept PVC, since the replica may have a new PVC by then.
+// exists, the entry has its name; afterwards it has the name of the missing retained PVC, because the replica may have a new PVC by then.
 func (s *ClusterState) AddRetained(disk GivenUp, size, reclaim string, verified bool) {
 	if s.keepsVolume(disk.Volume) {
 		return
@@ -58,7 +58,7 @@ func (s *ClusterState) AddRetained(disk GivenUp, size, reclaim string, verified 
 	s.Retained = append(slices.Clone(s.Retained), found)
 }
 
-// AllRetained returns every retained PV of a cluster: those of Aside, then those that are still bound to their replica's PVC.
+// AllRetained returns every retained PV of a cluster: those of UnusedVolumes, then those that are still bound to their replica's PVC.
 func AllRetained(state ClusterState) []KeptDisk {
 	out := Aside(state)
 	for _, disk := range state.Retained {

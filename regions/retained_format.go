@@ -2,9 +2,9 @@ package regions
 
 import "encoding/json"
 
-// RetainedVolumes are the PVs whose reclaim policy a run may have set to Retain, each under its replica's original PVC. An entry is a
-// pointer, not a fact: the PV itself says whether it exists and is still retained. The entries let credentials that may get PVs, but not
-// list them, find a PV that has no PVC.
+// RetainedVolumes are the PVs whose reclaim policy a run may have set to Retain, each under its replica's original PVC. An entry is only
+// a hint: the PV itself shows whether it exists and is still retained. The entries let credentials that may get PVs, but not list them,
+// find a PV that has no PVC.
 type RetainedVolumes []GivenUp
 
 // MarshalJSON writes the versioned document.
@@ -36,7 +36,7 @@ func decodeVersioned[S ~[]E, E any](key string, data []byte, list *S) error {
 	return nil
 }
 
-// RemovedCluster is a cluster that was removed from the deployment, and may still have retained PVs.
+// RemovedCluster is a cluster whose removal is complete, but that may still have retained PVs.
 type RemovedCluster struct {
 	Name      string `json:"name"`
 	Context   string `json:"context"`

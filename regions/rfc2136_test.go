@@ -9,12 +9,10 @@ import (
 
 const served = `- serve: {listen: "0.0.0.0:53"}`
 
-// update returns a publisher by DNS UPDATE in place of the good topology's.
 func update(fields string) string {
 	return "- rfc2136: {" + fields + "} # here"
 }
 
-// updateCases returns mistakes in a publisher by DNS UPDATE.
 func updateCases() []invalidCase {
 	const server, key = `server: "10.0.0.53:53", `, "keyName: quorate., keyFile: ./tsig.key"
 	cases := []struct{ code, fields string }{
@@ -56,7 +54,7 @@ func updateCases() []invalidCase {
 	return append(out, invalidCase{code: codeInvalidPublisher, old: served, new: twice})
 }
 
-// updateVariants are other ways to write a publisher by DNS UPDATE, right and wrong ones.
+// updateVariants returns valid and invalid publishers.
 func updateVariants() []string {
 	var out []string
 	for _, key := range []string{
@@ -74,7 +72,6 @@ func updateVariants() []string {
 	return out
 }
 
-// TestUpdated: fields that a publisher by DNS UPDATE leaves out are filled in, and its server is asked for the names.
 func TestUpdated(t *testing.T) {
 	bank := string(readFile(t, "testdata/good/bank.yaml"))
 	text := strings.Replace(bank, served,

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Right is one action at an API server, in the words of RBAC (rbac.authorization.k8s.io/v1, PolicyRule).
+// Right is one action on an API server, in RBAC terms (rbac.authorization.k8s.io/v1, PolicyRule).
 type Right struct {
 	Verb     string `json:"verb"`
-	Group    string `json:"group"`    // API group; empty: core
+	Group    string `json:"group"`    // the API group; empty for core
 	Resource string `json:"resource"` // plural, with the subresource: pods/exec
-	// Namespace is where the action takes place. It is empty for the whole cluster and for objects without a namespace. For the
-	// authorizer, a Namespace object is in the namespace of its own name.
+	// Namespace is empty for cluster-wide actions and cluster-scoped objects. The authorizer treats a Namespace object as being in the
+	// namespace of its own name.
 	Namespace string `json:"namespace,omitempty"`
-	// Name is the one object that the right is for; empty means any object.
+	// Name restricts the permission to one object; empty means any.
 	Name string `json:"name,omitempty"`
 }
 
@@ -33,7 +33,7 @@ func (r Right) String() string {
 	return text.String() + " cluster-wide"
 }
 
-// Compare orders rights by namespace, group, resource, name, verb.
+// Compare orders permissions by namespace, group, resource, name and verb.
 func (r Right) Compare(o Right) int {
 	return cmp.Or(cmp.Compare(r.Namespace, o.Namespace), cmp.Compare(r.Group, o.Group),
 		cmp.Compare(r.Resource, o.Resource), cmp.Compare(r.Name, o.Name), cmp.Compare(r.Verb, o.Verb))

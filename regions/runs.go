@@ -10,77 +10,74 @@ import (
 	"time"
 )
 
-// RunRecord is what the clusters keep about one run. It contains no secrets, since everybody who may read the ConfigMap can read it.
+// RunRecord is the stored summary of one run. It must contain no secrets, because it is kept in a ConfigMap.
 type RunRecord struct {
 	ID      string    `json:"id"`
 	Who     string    `json:"who,omitempty"`     // user@host
 	Command string    `json:"command,omitempty"` // without its arguments, such as quorate apply
 	Version string    `json:"version,omitempty"` // of quorate
 	Plan    string    `json:"plan,omitempty"`    // its digest
-	Summary string    `json:"summary,omitempty"` // what the plan does, in a line
+	Summary string    `json:"summary,omitempty"` // one line about the plan
 	Started time.Time `json:"started"`
-	Told    time.Time `json:"told"`           // when the run wrote this
-	Steps   int       `json:"steps"`          // of the plan
-	Done    int       `json:"done"`           // how many of them are done, with those that had nothing to do
-	Step    string    `json:"step,omitempty"` // the last one that began
+	Told    time.Time `json:"told"`           // when the run last wrote this entry
+	Steps   int       `json:"steps"`          // in the plan
+	Done    int       `json:"done"`           // completed steps, including no-ops
+	Step    string    `json:"step,omitempty"` // the last step that started
 	Ended   time.Time `json:"ended,omitzero"`
 	Outcome Outcome   `json:"outcome,omitempty"`
 	Reason  string    `json:"reason,omitempty"` // why it failed
-	// Silence is true if the run failed because a cluster did not answer. That says nothing about what the run wanted.
+	// Silence is true if the run failed because a cluster was unreachable, which says nothing about the change itself.
 	Silence bool `json:"silence,omitempty"`
-	// Topology is the ID of the topology that the run worked towards (TopologyID). Sets is a digest of the StatefulSets that
-	// followed from it, without their numbers of replicas.
+	// Topology is the ID of the run's target topology (TopologyID). Sets is a digest of the StatefulSets rendered from it, without their
+	// replica counts.
 	Topology string `json:"topology,omitempty"`
 	Sets     string `json:"sets,omitempty"`
-	// TakesBack is the digest of the StatefulSets that a rollback left; it is empty if the run is no rollback.
+	// TakesBack is the digest of the StatefulSets that a rollback reverts; empty for other runs.
 	TakesBack string `json:"takes_back,omitempty"`
-	// Untried is true if replicas still had to be updated when all steps were done, because a cluster did not answer. So it is
-	// not known whether Sets works.
+	// Untried is true if the run finished with replicas still to update, because a cluster was unreachable. Sets is then not known to
+	// work.
 	Untried bool `json:"untried,omitempty"`
-	// Before is the earlier run whose pod templates ran everywhere when this one began. If this run fails, it goes back there
-	// by itself. It is empty if the run does not do that.
+	// Before is the earlier run whose pod templates all replicas had when this run began. It is the target of an automatic rollback, and
+	// empty if there is to be none.
 	Before string `json:"before,omitempty"`
 }
 
-// worked reports whether replicas ran what the run wanted, and ran well.
+// worked reports whether the run finished and updated all replicas.
 func (r RunRecord) worked() bool { return r.Outcome == OutcomeDone && !r.Untried }
 
-// OnlyResizesBack reports whether the run is a rollback that keeps the StatefulSets, apart from their numbers of replicas.
+// OnlyResizesBack reports whether the run is a rollback that changes only the StatefulSets' replica counts.
 func (r RunRecord) OnlyResizesBack() bool { return r.TakesBack != "" && r.TakesBack == r.Sets }
 
-// Outcome is how a run ended. It is empty if the run did not record an end.
+// Outcome is how a run finished. It is empty if none was recorded.
 type Outcome string
 
 // The outcomes of a run.
 const (
 	OutcomeDone        Outcome = "done"
 	OutcomeFailed      Outcome = "failed"
-	OutcomeStopped     Outcome = "stopped"     // after a step, because somebody asked for it
-	OutcomeInterrupted Outcome = "interrupted" // in the middle of a step, because somebody asked for it
+	OutcomeStopped     Outcome = "stopped"     // by the user, after a step
+	OutcomeInterrupted Outcome = "interrupted" // by the user, during a step
 )
 
-// CompareKnowledge orders records of the same run: the one that knows most comes first. A cluster that did not answer for a
-// while has an earlier record.
+// CompareKnowledge orders entries for the same run, most up-to-date first. A cluster that was unreachable for a time has a stale entry.
 func (r RunRecord) CompareKnowledge(o RunRecord) int {
 	ended := func(r RunRecord) int { return min(len(r.Outcome), 1) }
 	return cmp.Or(cmp.Compare(ended(o), ended(r)), o.Told.Compare(r.Told), cmp.Compare(o.Done, r.Done))
 }
 
-// What a cluster keeps about runs is limited: a ConfigMap has room for 1 MiB, and every look at the cluster reads it.
+// The run history is limited, because a ConfigMap holds at most 1 MiB and every observation reads it.
 const (
 	mostRuns     = 30
 	mostRunBytes = 16 << 10
-	mostWord     = 120 // bytes of a name, a version or a summary
+	mostWord     = 120 // for a name, a version or a summary
 	mostReason   = 400
 )
 
-// Runs is the document in which a cluster keeps its latest runs, newest first; it is empty if there are none. Fields that a
-// newer quorate has added are kept.
+// Runs is the JSON document with a cluster's latest runs, newest first, or empty. Fields that a newer quorate has added are preserved.
 type Runs string
 
-// With puts a run in front and replaces what was known about it. If there are too many runs, the oldest are dropped. A document
-// in a format that this quorate does not know stays as it is, and there is an error. One that cannot be read at all is started
-// anew.
+// With prepends a run, replaces its previous entry, and drops the oldest runs beyond the limits. A document in an unknown format is
+// returned unchanged with an error. A corrupt one is replaced.
 func (r Runs) With(run RunRecord) (Runs, error) {
 	known, err := openKept(string(r), "runs")
 	if _, later := errors.AsType[laterFormat](err); later {
@@ -100,7 +97,7 @@ func (r Runs) With(run RunRecord) (Runs, error) {
 	}
 }
 
-// List returns the runs that can be read, newest first, and an error if some cannot.
+// List returns the readable runs, newest first, and an error if any entry is corrupt.
 func (r Runs) List() ([]RunRecord, error) {
 	known, err := openKept(string(r), "runs")
 	var out []RunRecord
@@ -114,7 +111,7 @@ func (r Runs) List() ([]RunRecord, error) {
 	return out, err
 }
 
-// readRun returns a run without an ID if the entry is damaged.
+// readRun returns the zero value for a corrupt entry.
 func readRun(entry json.RawMessage) RunRecord {
 	var run RunRecord
 	if json.Unmarshal(entry, &run) != nil {
@@ -123,7 +120,6 @@ func readRun(entry json.RawMessage) RunRecord {
 	return run
 }
 
-// bounded returns the record with every text cut to its maximum length.
 func (r RunRecord) bounded() RunRecord {
 	for _, text := range []*string{
 		&r.ID, &r.Who, &r.Command, &r.Version, &r.Plan, &r.Summary, &r.Step, &r.Topology, &r.Sets, &r.TakesBack, &r.Before,
@@ -134,7 +130,7 @@ func (r RunRecord) bounded() RunRecord {
 	return r
 }
 
-// cut keeps at most that many bytes of a text, and only whole characters.
+// cut truncates text to at most limit bytes of valid UTF-8.
 func cut(text string, most int) string {
 	text = strings.ToValidUTF8(text, "\ufffd")
 	if len(text) <= most {

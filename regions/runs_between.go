@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// Recall adds to runs, newest first, what they set out to change, irreversible changes first. Runs of former versions did not put that on
-// record: where their topology and the one before it are still there, the difference tells.
+// Recall sets the changes of each run, irreversible ones first. runs must be newest first. Older versions of quorate recorded no changes;
+// for their runs it compares the recorded topology with the previous one.
 func Recall(states []ClusterState, runs []KnownRun) {
 	read := map[string]*Topology{} // by ID
 	topology := func(id string) *Topology {
 		t, known := read[id]
 		if !known {
 			if text := topologyText(states, id); text != "" {
-				t, _ = Parse([]byte(text), "") // one that is no longer valid tells as much
+				t, _ = Parse([]byte(text), "") // a topology that is no longer valid is still useful
 			}
 			read[id] = t
 		}
@@ -38,7 +38,6 @@ func Recall(states []ClusterState, runs []KnownRun) {
 	}
 }
 
-// between says what a topology changes of the one before it.
 func between(before, after *Topology) []Change {
 	var out []Change
 	if a, b := before.Spec.Image, after.Spec.Image; a != b && a != "" && b != "" {
@@ -76,7 +75,7 @@ func (t *Topology) clusterReplicaCount(c Cluster) int {
 	return n
 }
 
-// VersionChange is a change of the database's image: by its tags, unless it comes from elsewhere too.
+// VersionChange describes a change of the database image. It shows only the tags if the repository is the same.
 func VersionChange(from, to string) Change {
 	if a, b := tagAt(from), tagAt(to); a > 0 && b > 0 && from[:a] == to[:b] {
 		from, to = from[a:], to[b:]
@@ -84,7 +83,7 @@ func VersionChange(from, to string) Change {
 	return Change{Kind: ChangeVersion, From: from, To: to}
 }
 
-// tagAt is where an image's tag begins; 0: it has none.
+// tagAt returns the offset of an image's tag, or 0 if it has none.
 func tagAt(image string) int {
 	if i := strings.LastIndexByte(image, ':') + 1; !strings.Contains(image[i:], "/") {
 		return i

@@ -8,39 +8,39 @@ import (
 	"strings"
 )
 
-// Change is one thing that a run set out to change.
+// Change is one planned change of a run.
 type Change struct {
 	Kind  ChangeKind `json:"kind"`
-	Where string     `json:"where,omitempty"` // a cluster, a region or a replica; empty: the deployment
+	Where string     `json:"where,omitempty"` // a cluster, region or replica; empty for the whole deployment
 	From  string     `json:"from,omitempty"`
 	To    string     `json:"to,omitempty"`
 }
 
-// ChangeKind says what is changed. Another version of quorate may know others.
+// ChangeKind is the kind of a Change. Other versions of quorate may record further kinds.
 type ChangeKind string
 
 // The kinds of changes.
 const (
 	ChangeInstalled    ChangeKind = "installed"
-	ChangeVersion      ChangeKind = "version"      // of the database
-	ChangeReplicas     ChangeKind = "replicas"     // their number
-	ChangeResources    ChangeKind = "resources"    // of the database's container
-	ChangeStorage      ChangeKind = "storage"      // the size of the volumes
-	ChangeQuota        ChangeKind = "quota"        // of the database's data
-	ChangeDisarmed     ChangeKind = "disarmed"     // nothing but the alarm of a database that was full
-	ChangePods         ChangeKind = "pods"         // anything else in their template
-	ChangeSettings     ChangeKind = "settings"     // anything else in the topology
-	ChangeObjects      ChangeKind = "objects"      // other than StatefulSets
-	ChangeRestarted    ChangeKind = "restarted"    // nothing but that
-	ChangeRepaired     ChangeKind = "repaired"     // a replica that was down
-	ChangeReplaced     ChangeKind = "replaced"     // the disk of a replica
-	ChangeDiscarded    ChangeKind = "discarded"    // disks that were given up
-	ChangeRecalled     ChangeKind = "recalled"     // replicas that were leaving
-	ChangeProtection   ChangeKind = "protection"   // scale-in protection
-	ChangeListed       ChangeKind = "listed"       // nothing but the list of members
-	ChangeLeft         ChangeKind = "left"         // a cluster
+	ChangeVersion      ChangeKind = "version"   // of the database
+	ChangeReplicas     ChangeKind = "replicas"  // the replica count
+	ChangeResources    ChangeKind = "resources" // of the database container
+	ChangeStorage      ChangeKind = "storage"   // the volume size
+	ChangeQuota        ChangeKind = "quota"     // the data quota
+	ChangeDisarmed     ChangeKind = "disarmed"  // only the database's quota alarm was disarmed
+	ChangePods         ChangeKind = "pods"      // anything else in the pod template
+	ChangeSettings     ChangeKind = "settings"  // anything else in the topology
+	ChangeObjects      ChangeKind = "objects"   // other than StatefulSets
+	ChangeRestarted    ChangeKind = "restarted" // a restart with no other change
+	ChangeRepaired     ChangeKind = "repaired"  // a replica that was down
+	ChangeReplaced     ChangeKind = "replaced"  // a replica's volume
+	ChangeDiscarded    ChangeKind = "discarded" // retained volumes
+	ChangeRecalled     ChangeKind = "recalled"
+	ChangeProtection   ChangeKind = "protection"
+	ChangeListed       ChangeKind = "listed" // only the member list changed
+	ChangeLeft         ChangeKind = "left"
 	ChangeCertificates ChangeKind = "certificates" // of the replicas
-	ChangeAuthority    ChangeKind = "authority"    // whom the replicas trust
+	ChangeAuthority    ChangeKind = "authority"
 	ChangeEvacuated    ChangeKind = "evacuated"
 	ChangeRestored     ChangeKind = "restored"
 	ChangeDrilled      ChangeKind = "drilled"
@@ -51,7 +51,7 @@ const (
 	ChangeRemoved      ChangeKind = "removed"
 )
 
-// changeWords has what is said of each kind: with its values, and where one of them is missing.
+// changeWords has two descriptions for each kind: one with all values, and an optional fallback for when a value is missing.
 func changeWords() map[ChangeKind][2]string {
 	return map[ChangeKind][2]string{
 		ChangeInstalled:    {"installed {to}", "installed"},
@@ -85,7 +85,7 @@ func changeWords() map[ChangeKind][2]string {
 	}
 }
 
-// String says in a few words what is changed, as part of a line.
+// String describes the change in a few words.
 func (c Change) String() string {
 	words, known := changeWords()[c.Kind]
 	if !known {
@@ -100,14 +100,14 @@ func (c Change) String() string {
 	return strings.NewReplacer("{where}", InLine(c.Where), "{from}", InLine(c.From), "{to}", InLine(c.To)).Replace(text)
 }
 
-// Shrinks reports whether replicas leave for good by the change, while the deployment stays.
+// Shrinks reports whether the change permanently removes replicas or a cluster, but not the whole deployment.
 func (c Change) Shrinks() bool {
 	from, errFrom := strconv.Atoi(c.From)
 	to, errTo := strconv.Atoi(c.To)
 	return c.Kind == ChangeLeft || c.Kind == ChangeReplicas && errFrom == nil && errTo == nil && to < from
 }
 
-// Brief joins the first changes of a run, and counts the others.
+// Brief joins the first changes, up to limit, and counts the rest.
 func Brief(changes []Change, most int) string {
 	var out []string
 	for _, c := range changes[:min(most, len(changes))] {
@@ -120,7 +120,8 @@ func Brief(changes []Change, most int) string {
 	return text
 }
 
-// RunChanges is what one run set out to change. It is not part of the run's own record, whose size decides how many runs a cluster keeps.
+// RunChanges are the planned changes of one run. They are separate from RunRecord, whose size determines how many runs fit in the
+// history.
 type RunChanges struct {
 	Run     string   `json:"run"`
 	Changes []Change `json:"changes"`
@@ -128,13 +129,13 @@ type RunChanges struct {
 	Progress []ChangeProgress `json:"progress,omitempty"`
 }
 
-// What a cluster keeps of changes is limited, as its runs are.
+// Limits of the change history.
 const (
 	mostChanges     = 24
 	mostChangeBytes = 12 << 10
 )
 
-// WithChanges puts what a run changes in front of what a cluster knows of others, and drops the oldest if there is too much.
+// WithChanges adds a run's changes to a cluster's list, and drops the oldest entries beyond the limits.
 func WithChanges(known []RunChanges, run string, changes []Change) []RunChanges {
 	if len(changes) == 0 {
 		return known
@@ -153,7 +154,7 @@ func WithChanges(known []RunChanges, run string, changes []Change) []RunChanges 
 	return out
 }
 
-// ChangesOf returns what a run set out to change, as most clusters that tell of it have it; nil if none does, or if they differ.
+// ChangesOf returns a run's changes as a majority of the clusters that recorded any have them, or nil.
 func ChangesOf(states []ClusterState, run string) []Change {
 	var told [][]Change
 	for _, s := range states {

@@ -10,7 +10,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Every kind has words, with and without its values, and whatever others wrote stays within the line.
 func TestChangesInWords(t *testing.T) {
 	t.Parallel()
 	for kind := range changeWords() {
@@ -25,7 +24,7 @@ func TestChangesInWords(t *testing.T) {
 	assert.Equal(t, VersionChange("host:5000/db", "host:5000/other").String(), "host:5000/db → host:5000/other")
 }
 
-// What a cluster keeps of changes stays small, and the latest run is always there.
+// The latest run must always be kept.
 func TestChangesAreBounded(t *testing.T) {
 	t.Parallel()
 	var many []Change
@@ -35,7 +34,7 @@ func TestChangesAreBounded(t *testing.T) {
 	var known []RunChanges
 	for i := range 50 {
 		known = WithChanges(known, fmt.Sprint(i), many[:1+i*4])
-		known = WithChanges(known, fmt.Sprint(i), many[:1+i*4]) // an answer was lost
+		known = WithChanges(known, fmt.Sprint(i), many[:1+i*4]) // a retry after a lost response
 		assert.Equal(t, known[0].Run, fmt.Sprint(i))
 	}
 	text, err := json.Marshal(known)
@@ -44,7 +43,6 @@ func TestChangesAreBounded(t *testing.T) {
 	assert.Equal(t, len(WithChanges(known, "none", nil)), len(known))
 }
 
-// One cluster alone cannot say what a run changed if the others say something else.
 func TestChangesByTheWordOfMost(t *testing.T) {
 	t.Parallel()
 	state := func(to string) ClusterState {
@@ -55,7 +53,6 @@ func TestChangesByTheWordOfMost(t *testing.T) {
 	assert.Equal(t, len(ChangesOf([]ClusterState{state("v2")}, "other")), 0)
 }
 
-// Runs of former versions have their topologies on record, and no changes.
 func TestChangesOfFormerRuns(t *testing.T) {
 	t.Parallel()
 	text := func(image, cpu string, replicas int) string {

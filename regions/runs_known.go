@@ -8,34 +8,33 @@ import (
 	"time"
 )
 
-// KnownRun is a run as the clusters together describe it.
+// KnownRun is a run, merged from the histories of all clusters.
 type KnownRun struct {
 	RunRecord
-	// Alive is true if no end is on record and the run still renews its lock.
+	// Alive is true if no outcome is recorded and the run still renews its Lease.
 	Alive bool
-	// Changes are what the run set out to change (Recall).
+	// Changes are the run's planned changes (see FillRunChanges).
 	Changes []Change `json:"-"`
-	// Progress says how far it got with each of them; nil: not recorded.
+	// Progress has the stage of each change; nil if not recorded.
 	Progress map[Change]ChangeProgress `json:"-"`
-	// Doubt says which clusters have the run on record if most clusters do not agree about it (Votes.Runs); otherwise it is empty.
+	// Doubt describes which clusters recorded the run, if a majority does not agree on it (StateQuorum.RecordedRuns).
 	Doubt string `json:"-"`
 
-	// Denied is true if most clusters have no such run on record, so that there was none.
+	// Denied is true if a majority of clusters have no such run, so it is treated as never having happened.
 	Denied bool `json:"-"`
-	// Unheard is true if too few clusters say how it ended.
+	// Unheard is true if no majority of clusters recorded its outcome.
 	Unheard bool `json:"-"`
 }
 
-// Worked reports whether most clusters know that replicas ran what the run wanted, and ran well.
+// Worked reports whether a majority of clusters recorded that the run finished and updated all replicas.
 func (r KnownRun) Worked() bool { return r.Doubt == "" && !r.Unheard && r.RunRecord.worked() }
 
-// newestRun puts the latest run first.
 func newestRun(a, b KnownRun) int {
 	return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(b.ID, a.ID))
 }
 
-// KnownRuns returns the runs on record in any of the clusters, newest first. If clusters know more or less about the same run,
-// the record that knows most is taken. If there is an error, the runs that could be read are still returned.
+// KnownRuns returns the runs that any cluster recorded, newest first, using the most up-to-date entry for each. On error it still returns
+// the readable runs.
 func KnownRuns(states []ClusterState, now time.Time) ([]KnownRun, error) {
 	var out []KnownRun
 	var problems error
@@ -61,12 +60,12 @@ func KnownRuns(states []ClusterState, now time.Time) ([]KnownRun, error) {
 	return out, problems
 }
 
-// takenBy reports whether the run has the Lease and has renewed it in time.
+// takenBy reports whether the run holds the Lease and it has not expired.
 func (l *LeaseState) takenBy(run string, now time.Time) bool {
 	return l != nil && l.Holder == run && now.Before(l.Expires())
 }
 
-// State returns the state of the run in a word: its outcome, running, or dead.
+// State returns the run's outcome, "running" or "dead".
 func (r KnownRun) State() string {
 	switch {
 	case r.Outcome != "":
@@ -77,7 +76,7 @@ func (r KnownRun) State() string {
 	return "dead"
 }
 
-// Took returns how long the run has taken so far; for a dead run, until it last wrote its record.
+// Took returns the run's duration so far, or for a dead run until its last write.
 func (r KnownRun) Took(now time.Time) time.Duration {
 	switch {
 	case r.Outcome != "":

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ChangeProgress says how far a run got with one of its changes.
+// ChangeProgress is the stage that a run reached with one of its changes.
 type ChangeProgress string
 
 // The stages of a change. They are recorded before a step acts, so a change that is only planned was not made.
@@ -40,7 +40,7 @@ func IrreversibleFirst(changes []Change) []Change {
 	return out
 }
 
-// WithProgress is WithChanges, and also records how far the run got with each change.
+// WithProgress is PrependRunChanges, and also records the stage of each change.
 func WithProgress(known []RunChanges, run string, changes []Change, progress []ChangeProgress) []RunChanges {
 	out := WithChanges(known, run, changes)
 	if len(changes) > 0 {

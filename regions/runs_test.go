@@ -11,7 +11,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// runsOnDisk is a document of format 1.0, as clusters keep it.
 const runsOnDisk = `{
  "format_version": "1.0",
  "runs": [
@@ -60,7 +59,6 @@ func runsWritten() []RunRecord {
 	}
 }
 
-// The next version must be able to read what one version wrote, and the same runs must give the same bytes.
 func TestTheFormatOfRuns(t *testing.T) {
 	t.Parallel()
 	got, err := Runs(runsOnDisk).List()
@@ -74,7 +72,6 @@ func TestTheFormatOfRuns(t *testing.T) {
 	assert.Equal(t, string(again), runsOnDisk)
 }
 
-// A newer quorate may add to the document, and to each run.
 func TestWhatIsNewerIsKept(t *testing.T) {
 	t.Parallel()
 	newer := Runs(`{"format_version":"1.7","approvals":{"eu":"ana"},"runs":[{"id":"a","epoch":12},{"id":"b","epoch":11}]}`)
@@ -99,7 +96,7 @@ func TestWhatIsNewerIsKept(t *testing.T) {
 	assert.Assert(t, err != nil)
 }
 
-// Readers hear of damage, but it does not stop a run that writes.
+// Readers still get an error.
 func TestDamagedRuns(t *testing.T) {
 	t.Parallel()
 	for _, damaged := range []Runs{Runs(runsOnDisk[:200]), "null", "[]", `"runs"`, `{"runs":7}`, `{"format_version":1}`} {
@@ -117,7 +114,6 @@ func TestDamagedRuns(t *testing.T) {
 	assert.Assert(t, err != nil)
 }
 
-// However many runs there are, and whatever their records say, the newest are kept and the document stays small.
 func TestRunsAreBounded(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
@@ -159,7 +155,7 @@ func TestTheRecordThatKnowsMost(t *testing.T) {
 	assert.DeepEqual(t, shuffled, inOrder)
 }
 
-// FuzzRuns: whatever the document contains, a run can be added and read again, unless the format is a later one.
+// FuzzRuns checks that a run can be added to any document and read back, unless the document has a newer format.
 func FuzzRuns(f *testing.F) {
 	f.Add(runsOnDisk, "who")
 	f.Add(`{"format_version":"1.1","runs":[{"id":"c"},{}]}`, "\xff")

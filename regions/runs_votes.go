@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// everybody gives a vote to each cluster that has runs on record.
+// everybody gives a vote to every cluster that has a run history.
 func everybody(states []ClusterState) Votes {
 	var v Votes
 	for _, s := range states {
@@ -17,8 +17,8 @@ func everybody(states []ClusterState) Votes {
 	return v
 }
 
-// Runs returns the runs on record, newest first, each as most clusters describe it. A run about which too few clusters agree
-// has a Doubt, and nothing is decided by it. If there is an error, the runs that could be read are still returned.
+// Runs returns the runs, newest first, each as a majority of clusters recorded it. A run without a majority has Doubt set, and must not
+// drive decisions. On error it still returns the readable runs.
 func (v Votes) Runs(states []ClusterState, now time.Time) ([]KnownRun, error) {
 	out, err := KnownRuns(states, now)
 	told := map[string][]teller{}
@@ -30,7 +30,7 @@ func (v Votes) Runs(states []ClusterState, now time.Time) ([]KnownRun, error) {
 		if s.Record.Exists {
 			asked = append(asked, s.Cluster)
 		}
-		runs, _ := s.Record.Runs.List() // damaged records are in err
+		runs, _ := s.Record.Runs.List() // corrupt entries are already in err
 		for _, run := range runs {
 			told[run.ID] = append(told[run.ID], teller{s.Cluster, run})
 		}
@@ -42,19 +42,19 @@ func (v Votes) Runs(states []ClusterState, now time.Time) ([]KnownRun, error) {
 	return out, err
 }
 
-// believed returns the runs that most clusters agree about.
+// believed returns the runs that a majority of clusters agree on.
 func (v Votes) believed(states []ClusterState, now time.Time) []KnownRun {
-	runs, _ := v.Runs(states, now) // damaged records are left out
+	runs, _ := v.Runs(states, now) // corrupt entries are skipped
 	return slices.DeleteFunc(runs, func(r KnownRun) bool { return r.Doubt != "" })
 }
 
-// teller is a cluster with its record of a run.
+// teller is one cluster's entry for a run.
 type teller struct {
 	cluster string
 	run     RunRecord
 }
 
-// believe takes over what most clusters say about a run: which one it was, and how it ended.
+// believe sets the run's identity and outcome to what a majority of clusters recorded.
 func (v Votes) believe(r *KnownRun, told []teller, asked []string) {
 	agree := func(same func(a, b RunRecord) bool) (run RunRecord, by []string) {
 		most, _ := commonest(told, func(a, b teller) bool { return same(a.run, b.run) })
@@ -81,13 +81,13 @@ func (v Votes) believe(r *KnownRun, told []teller, asked []string) {
 	end, by := agree(func(a, b RunRecord) bool {
 		return sameRun(a, run) && sameRun(b, run) && a.Outcome == b.Outcome && a.Untried == b.Untried
 	})
-	if !v.Most(by) { // some do not know yet how it ended
+	if !v.Most(by) { // no majority has recorded the outcome yet
 		end, r.Unheard = merged, true
 	}
 	r.Ended, r.Outcome, r.Reason, r.Silence, r.Untried = end.Ended, end.Outcome, end.Reason, end.Silence, end.Untried
 }
 
-// sameRun reports whether two clusters have the same run on record, even if one of them knows more about its progress.
+// sameRun reports whether two entries describe the same run, ignoring its progress.
 func sameRun(a, b RunRecord) bool {
 	return a.ID == b.ID && a.Started.Equal(b.Started) && a.Topology == b.Topology && a.Sets == b.Sets && a.TakesBack == b.TakesBack &&
 		a.Before == b.Before

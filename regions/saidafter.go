@@ -2,12 +2,12 @@ package regions
 
 import "time"
 
-// clocksAstray is how far ahead a time must be to be taken for an invention and not for a clock that is wrong: everybody who
-// may write in a namespace can write any time there.
+// clocksAstray is the largest plausible clock skew. A timestamp further ahead is treated as forged: anyone with write access to a
+// namespace can store any time.
 const clocksAstray = 24 * time.Hour
 
-// SaidAfter returns the time to write on a statement that follows another one. It is later than that one's, even if the other
-// one's clock is ahead.
+// SaidAfter returns the timestamp for an entry that replaces one written at last. It is later than last, even if that writer's clock was
+// ahead.
 func SaidAfter(last, now time.Time) time.Time {
 	if Outdated(now, last) {
 		return last.Add(time.Millisecond)
@@ -15,7 +15,7 @@ func SaidAfter(last, now time.Time) time.Time {
 	return now
 }
 
-// Outdated reports whether a statement was made before another one, or at the same time.
+// Outdated reports whether written is not after other, unless other is implausibly far ahead.
 func Outdated(word, other time.Time) bool {
 	return !word.After(other) && other.Sub(word) < clocksAstray
 }

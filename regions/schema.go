@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// schemaID is the name of the schema; nothing is fetched from that address.
+// schemaID only identifies the schema; the URL is never fetched.
 const schemaID = "https://quorate.dev/schema/v1alpha1/topology.schema.json"
 
-// schema is the part of JSON Schema 2020-12 that a topology needs.
+// schema is the subset of JSON Schema 2020-12 that a topology needs.
 type schema struct {
 	Schema          string             `json:"$schema,omitempty"`
 	ID              string             `json:"$id,omitempty"`
@@ -45,10 +45,9 @@ type schema struct {
 	Then            *schema            `json:"then,omitempty"`
 }
 
-// Schema returns the JSON Schema (draft 2020-12) of a topology for editors and other tools. It is made from the types of this
-// package. describe returns the documentation of a type's field, or of the type itself if the field's name is empty. Every file
-// that Parse accepts is valid by the schema, unless it writes null for a value. The schema checks less than Parse does: it does
-// not compare values with one another.
+// Schema generates the topology's JSON Schema (draft 2020-12) from this package's types. describe returns the documentation of a field,
+// or of the type if fieldName is empty. The schema accepts every file that Parse does, except explicit nulls. It checks less than Parse,
+// because it does not compare values with each other.
 func Schema(describe func(typeName, fieldName string) string) ([]byte, error) {
 	b := schemaBuilder{describe: describe, rules: schemaRules()}
 	root := b.of(reflect.TypeFor[Topology](), "")

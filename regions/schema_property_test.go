@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// variants are other ways to write values of good/bank.yaml: common ones, rare ones, and wrong ones.
+// variants returns common, rare and invalid replacements for values in good/bank.yaml.
 func variants() map[string][]string {
 	durations := []string{
 		"1h", "1h30m", ".5s", "1.s", "+3s", "0", "-0", "-0s", "-0.0ms", "-1s", "1µs", "1μs", "250ms", "soon", "9223372036s", "1d",
@@ -88,7 +88,6 @@ func prefixed(before, after string, values ...string) []string {
 	return out
 }
 
-// TestSchemaIsNotStricter: an editor marks nothing as wrong that Parse accepts, in whatever way it is written.
 func TestSchemaIsNotStricter(t *testing.T) {
 	bank, s := string(readFile(t, "testdata/good/bank.yaml")), compiled(t)
 	all := variants()
@@ -135,8 +134,7 @@ func TestSchemaIsNotStricter(t *testing.T) {
 	})
 }
 
-// TestSchemaTakesTheDocumentation: the YAML blocks of topologies in the documentation are valid. A block that shows only a part
-// is first merged into the smallest topology.
+// A partial snippet is first merged into the smallest topology.
 func TestSchemaTakesTheDocumentation(t *testing.T) {
 	s, blocks := compiled(t), 0
 	fence := regexp.MustCompile("(?s)```yaml\n(.*?)```")
@@ -177,7 +175,7 @@ func TestSchemaTakesTheDocumentation(t *testing.T) {
 	}
 }
 
-// laidOver returns the smallest topology with the given fields of spec merged in. Its region has a name of the documentation's example.
+// laidOver merges the given spec fields into good/smallest.yaml, with its region renamed to one that the docs use.
 func laidOver(t *testing.T, part map[string]any) []byte {
 	t.Helper()
 	var full map[string]any

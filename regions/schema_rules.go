@@ -25,7 +25,7 @@ const (
 	patternHTTPS    = `^[hH][tT][tT][pP][sS]://`
 )
 
-// schemaRules returns what the types alone do not say, by path. Words, defaults and limits are the same as in Parse.
+// schemaRules returns the constraints that the Go types do not express, by path. Values, defaults and limits match those of Parse.
 func schemaRules() map[string]func(*schema) {
 	rules := map[string]func(*schema){
 		"":           func(s *schema) { s.Required = []string{"apiVersion", "kind", "metadata", "spec"} },
@@ -45,7 +45,7 @@ func schemaRules() map[string]func(*schema) {
 	return rules
 }
 
-// specRule requires the fields that the profile needs.
+// specRule requires the fields that the selected profile needs.
 func specRule(s *schema) {
 	s.Required = []string{"profile", "regions"}
 	profile := func(names ...string) *schema {
@@ -98,7 +98,7 @@ func workloadRules() map[string]func(*schema) {
 	}
 }
 
-// additionRules returns the rules for components and patches, and for what a cluster sets for itself.
+// additionRules returns the rules for components, patches and per-cluster overrides.
 func additionRules() map[string]func(*schema) {
 	const cluster = "spec.regions[].clusters[]"
 	rules := map[string]func(*schema){
@@ -227,7 +227,6 @@ func pattern(expression, sample string) func(*schema) {
 	return func(s *schema) { s.Pattern, s.Examples = expression, []string{sample} }
 }
 
-// enumRule returns the rule for a choice of words; initial is the default, empty if there is none.
 func enumRule(initial string, words []string) func(*schema) {
 	return func(s *schema) {
 		s.Enum = words

@@ -13,7 +13,7 @@ import (
 
 const schemaFile = "../docs/schema/topology.schema.json"
 
-// compiled returns the committed schema, itself checked against the meta-schema.
+// compiled compiles the committed schema, which also checks it against the meta-schema.
 func compiled(t *testing.T) *jsonschema.Schema {
 	t.Helper()
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(readFile(t, schemaFile)))
@@ -31,7 +31,6 @@ func compiled(t *testing.T) *jsonschema.Schema {
 	return s
 }
 
-// asJSON returns a YAML text in the form that the validator needs.
 func asJSON(t *testing.T, text []byte) any {
 	t.Helper()
 	var value any
@@ -49,7 +48,6 @@ func asJSON(t *testing.T, text []byte) any {
 	return doc
 }
 
-// TestSchemaTakesWhatParseTakes checks every valid topology of this repository against the schema.
 func TestSchemaTakesWhatParseTakes(t *testing.T) {
 	s, seen := compiled(t), 0
 	for _, pattern := range []string{"testdata/good/*.yaml", "../docs/examples/*/topology.yaml", "../kustomize/testdata/*.yaml"} {
@@ -79,7 +77,6 @@ func TestSchemaTakesWhatParseTakes(t *testing.T) {
 	}
 }
 
-// TestSchemaRefuses has mistakes that an editor must mark.
 func TestSchemaRefuses(t *testing.T) {
 	bank, s := string(readFile(t, "testdata/good/bank.yaml")), compiled(t)
 	for _, edit := range [][2]string{
@@ -131,8 +128,7 @@ func TestSchemaRefuses(t *testing.T) {
 	}
 }
 
-// TestSchemaDescribes shows that people who complete a field with the schema can read what it is for: every object is
-// described, and most fields.
+// Every object and most fields must have a description.
 func TestSchemaDescribes(t *testing.T) {
 	var root schema
 	if err := json.Unmarshal(readFile(t, schemaFile), &root); err != nil {
@@ -160,7 +156,6 @@ func TestSchemaDescribes(t *testing.T) {
 	}
 }
 
-// TestSchemaRulesMeetFields shows that a rule for a field that no longer exists is noticed.
 func TestSchemaRulesMeetFields(t *testing.T) {
 	fresh, err := Schema(func(string, string) string { return "" })
 	if err != nil || len(fresh) < 1000 {

@@ -11,28 +11,28 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// HiddenValue replaces each value of a Secret in the copy of a topology that is kept. It says nothing about the value: even a
-// digest would let people guess a weak password.
+// HiddenValue replaces each Secret value in a recorded topology. It is a constant, because even a digest would allow guessing a weak
+// password.
 const HiddenValue = "(secret, not kept)"
 
-// secretValue is a value that a patch writes into a Secret, or may write into one.
+// secretValue is a value that a patch may write into a Secret.
 type secretValue struct {
-	at   string // object and path of the value, the same in every topology that writes it
+	at   string // the object and field path, which are stable across topologies
 	node *yaml.Node
 }
 
-// secretPatch is the text of a patch, with the secret values in it.
+// secretPatch is a patch's YAML documents and the Secret values in them.
 type secretPatch struct {
 	documents []*yaml.Node
 	values    []secretValue
 }
 
-// WithoutSecrets returns the patch without the values that it writes into Secrets, and whether there were any. Patches of other
-// objects stay as they are. If it is not certain that a patch changes no Secret, it is treated as one that does.
+// WithoutSecrets returns the patch with its Secret values redacted, and whether it had any. A patch that might target a Secret is treated
+// as one that does; others are unchanged.
 func (p Patch) WithoutSecrets() (Patch, bool) {
 	read, err := p.secrets()
 	switch {
-	case err != nil: // its content is not known
+	case err != nil: // its content is unknown
 		p.Patch = HiddenValue
 		return p, true
 	case len(read.values) == 0:
@@ -45,7 +45,7 @@ func (p Patch) WithoutSecrets() (Patch, bool) {
 	return p, true
 }
 
-// incomplete reports whether the patch would write HiddenValue into a Secret.
+// incomplete reports whether the patch would write RedactedValue into a Secret.
 func (p Patch) incomplete() bool {
 	if !strings.Contains(p.Patch, HiddenValue) {
 		return false
@@ -58,7 +58,7 @@ func (v secretValue) set(text string) {
 	*v.node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 }
 
-// secrets reads the patch. An error means that it is not YAML, or that it is larger than any real patch.
+// secrets fails if the patch is not YAML, or if its aliases expand too far.
 func (p Patch) secrets() (secretPatch, error) {
 	var out secretPatch
 	decoder := yaml.NewDecoder(strings.NewReader(p.Patch))
@@ -83,7 +83,7 @@ func (p Patch) secrets() (secretPatch, error) {
 	}
 }
 
-// text writes the patch anew, without its comments: they may contain a former value.
+// text re-encodes the patch without its comments, which may contain a previous secret.
 func (p secretPatch) text() string {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
@@ -92,7 +92,7 @@ func (p secretPatch) text() string {
 		dropComments(doc)
 		inBlocks(doc)
 		if encoder.Encode(doc) != nil {
-			return HiddenValue // what was read can also be written
+			return HiddenValue // unreachable: decoded nodes can be encoded
 		}
 	}
 	if encoder.Close() != nil {
@@ -101,7 +101,7 @@ func (p secretPatch) text() string {
 	return out.String()
 }
 
-// inBlocks writes lists and mappings line by line, since kustomize takes a patch that begins with [ for JSON.
+// inBlocks removes flow style, because kustomize parses a patch that starts with [ as JSON.
 func inBlocks(n *yaml.Node) {
 	n.Style &^= yaml.FlowStyle
 	for _, child := range n.Content {
@@ -109,10 +109,9 @@ func inBlocks(n *yaml.Node) {
 	}
 }
 
-// errTooManyAliases: see maxAliased.
 var errTooManyAliases = errors.New("the YAML aliases expand to too many values")
 
-// unaliased returns a copy of a node in which every alias is written out.
+// unaliased returns a copy of a node with all aliases expanded, up to maxAliasedNodes.
 func unaliased(n *yaml.Node) (*yaml.Node, error) {
 	left := maxAliased
 	return written(n, 0, &left)

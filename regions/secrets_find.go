@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// reach says whether a patch changes Secrets.
+// reach is whether a patch applies to Secrets.
 type reach int
 
 const (
@@ -20,8 +20,7 @@ const (
 
 const kindSecret = "Secret"
 
-// secrets reports whether a target can choose Secrets, by the rules of kustomize. Its selectors for labels and names are
-// assumed to match a Secret.
+// secrets applies kustomize's target rules. It assumes that label and name selectors match a Secret.
 func (t *PatchTarget) secrets() reach {
 	matches := func(pattern, value string) bool {
 		if pattern == "" {
@@ -39,8 +38,8 @@ func (t *PatchTarget) secrets() reach {
 	return perhaps
 }
 
-// manifest finds the secret values in a partial manifest. It is merged into the object of its own kind and name, or into the
-// objects that the target chooses.
+// manifest finds the Secret values in a partial manifest, which is merged into the object of its own kind and name, or into those that
+// the target selects.
 func (p *secretPatch) manifest(target *PatchTarget, top *yaml.Node) {
 	kind, metadata := merged(top, "kind").Value, merged(top, "metadata")
 	if items := merged(top, "items"); strings.HasSuffix(kind, "List") && items.Kind == yaml.SequenceNode {
@@ -60,7 +59,7 @@ func (p *secretPatch) manifest(target *PatchTarget, top *yaml.Node) {
 	p.find(into, object, nil, top)
 }
 
-// merged returns the value of a key, even if a merge key (<<) brings it in.
+// merged returns the value of a key, following merge keys (<<).
 func merged(n *yaml.Node, key string) *yaml.Node {
 	if value := valueOf(n, key); value.Kind != 0 || n.Kind != yaml.MappingNode {
 		return value
@@ -74,7 +73,7 @@ func merged(n *yaml.Node, key string) *yaml.Node {
 	return &yaml.Node{}
 }
 
-// operations finds the secret values in a list of operations (RFC 6902).
+// operations finds the Secret values in a list of RFC 6902 operations.
 func (p *secretPatch) operations(target *PatchTarget, list *yaml.Node) {
 	into := target.secrets()
 	for _, operation := range list.Content {
@@ -96,7 +95,7 @@ func (p *secretPatch) operations(target *PatchTarget, list *yaml.Node) {
 	}
 }
 
-// pointer returns a JSON pointer (RFC 6901) as a list of keys.
+// pointer returns the keys of an RFC 6901 pointer.
 func pointer(text string) []string {
 	if text == "" {
 		return nil
@@ -108,7 +107,7 @@ func pointer(text string) []string {
 	return keys
 }
 
-// find notes all secret values below a node. A null only removes something, and reveals nothing.
+// find records all Secret values below a node. A null only deletes a field, so it is skipped.
 func (p *secretPatch) find(into reach, object string, at []string, n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.MappingNode:
@@ -128,8 +127,7 @@ func (p *secretPatch) find(into reach, object string, at []string, n *yaml.Node)
 	}
 }
 
-// hides reports whether a field of a Secret may contain secret values. If a patch may be for other objects too, only the fields
-// that contain nothing but secret values are hidden.
+// hides reports whether a field may hold secret data. If the patch may also apply to other kinds, only data and stringData are redacted.
 func (r reach) hides(at []string) bool {
 	first, second := "", ""
 	if len(at) > 0 {

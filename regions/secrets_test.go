@@ -9,10 +9,8 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// word is a value of a Secret that nobody should find.
 const word = "hunter2"
 
-// A patch that changes Secrets loses their values, and keeps what people need. One that changes none stays as it is.
 func TestPatchWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	secret := "apiVersion: v1\nkind: Secret\nmetadata: {name: s, labels: {app: bank}}\n"
@@ -21,7 +19,7 @@ func TestPatchWithoutSecrets(t *testing.T) {
 	for name, c := range map[string]struct {
 		target  *PatchTarget
 		patch   string
-		secrets int // how many values are hidden
+		secrets int // the number of redacted values
 	}{
 		"stringData":       {patch: secret + "stringData: {password: " + word + ", more: [" + word + "]}\n", secrets: 2},
 		"data, as a block": {patch: secret + "data:\n  password: |-\n    " + word + "\n    " + word + "\n", secrets: 1},
@@ -121,7 +119,6 @@ func secretWith(name, password string) string {
 	return "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\nstringData: {password: " + password + "}\n"
 }
 
-// What was left out is put back from today's topology, but only from the same place.
 func TestWithSecretsOf(t *testing.T) {
 	t.Parallel()
 	former := withPatches(t, secretWith("a", word), secretWith("b", word+"b"))
@@ -158,7 +155,6 @@ func TestWithSecretsOf(t *testing.T) {
 	assert.Equal(t, filled, "a: b # as it is")
 }
 
-// valuesIn returns the passwords that a topology's patches write.
 func valuesIn(t *testing.T, topology *Topology) string {
 	t.Helper()
 	var out []string

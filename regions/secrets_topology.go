@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// WithoutSecrets returns the text of a topology without the values that its patches write into Secrets, and whether there were
-// any. A text without such values stays the same, byte for byte. An error means that the text is not YAML.
+// WithoutSecrets returns a topology's text with the Secret values in its patches redacted, and whether it had any. Text without such
+// values is returned unchanged. It fails if the text is not YAML.
 func WithoutSecrets(text string) (string, bool, error) {
 	if !strings.Contains(text, "patch") {
 		return text, false, nil
@@ -34,9 +34,8 @@ func WithoutSecrets(text string) (string, bool, error) {
 	return out, true, err
 }
 
-// WithSecretsOf puts back the values that WithoutSecrets has removed. It takes them from the same place in today's topology:
-// the same field of the same object, in a patch for the same clusters. If there is none, the value is left empty and missing
-// names the place.
+// WithSecretsOf reverses RedactSecrets. It takes each value from the same location in the current topology: the same field and object, in
+// a patch for the same clusters. A value without a match is left empty, and listed in missing.
 func WithSecretsOf(text string, today []byte) (filled string, missing []string, err error) {
 	if !strings.Contains(text, HiddenValue) {
 		return text, nil, nil
@@ -73,7 +72,7 @@ func WithSecretsOf(text string, today []byte) (filled string, missing []string, 
 	return filled, missing, err
 }
 
-// writtenPatch is an inline patch and its place in the file.
+// writtenPatch is an inline patch and its location in the file.
 type writtenPatch struct {
 	Patch
 
@@ -82,22 +81,21 @@ type writtenPatch struct {
 	read  secretPatch
 }
 
-// write replaces the text of the patch.
 func (p writtenPatch) write(text string) {
 	*p.node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 }
 
-// patchesIn are the inline patches in the text of a topology.
+// patchesIn is a topology's YAML tree and its inline patches.
 type patchesIn struct {
 	root    *yaml.Node
 	patches []writtenPatch
 }
 
-// readPatches reads the patches of a topology, whether it is valid or not: a cluster's record may contain any text.
+// readPatches also accepts an invalid topology, because the state ConfigMap may contain any text.
 func readPatches(text string) (patchesIn, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(InUTF8([]byte(text)), &doc); err != nil {
-		return patchesIn{}, errors.New("the topology is not valid YAML") // the reason may quote it
+		return patchesIn{}, errors.New("the topology is not valid YAML") // the parser's error may quote a secret
 	}
 	top, err := unaliased(root(&doc))
 	if err != nil {
@@ -121,21 +119,20 @@ func (t *patchesIn) add(where string, owner *yaml.Node) {
 			continue
 		}
 		if p.Patch.Patch = p.node.Value; valueOf(entry, "target").Decode(&p.Target) != nil {
-			p.Target = &PatchTarget{} // whatever it is, it may be a Secret
+			p.Target = &PatchTarget{} // an undecodable target may match a Secret
 		}
 		t.patches = append(t.patches, p)
 	}
 }
 
-// eachSecret visits the values that patches write into Secrets. The place identifies a value within a topology, and is the same
-// in another topology.
+// eachSecret visits the values that patches write into Secrets. location identifies a value, and is stable across topologies.
 func (t *patchesIn) eachSecret(visit func(p writtenPatch, place string, v secretValue)) {
 	times := map[string]int{}
 	for i := range t.patches {
 		p := &t.patches[i]
 		read, err := p.secrets()
 		if err != nil {
-			continue // the whole text is hidden, and is not a patch any more
+			continue // the whole patch is redacted
 		}
 		p.read = read
 		target := PatchTarget{}
@@ -150,7 +147,6 @@ func (t *patchesIn) eachSecret(visit func(p writtenPatch, place string, v secret
 	}
 }
 
-// encoded returns a node as the text of a file, indented as people write it.
 func encoded(node *yaml.Node) (string, error) {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)

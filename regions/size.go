@@ -8,17 +8,15 @@ import (
 	"quorate.dev/quorate/internal/survival"
 )
 
-// Limits of a topology. Every step of a run reads all clusters, so its work grows with replicas times clusters
-// (docs/benchmarks.md has figures). The limits are far above any real deployment, and catch typing errors (300000 instead of 3)
-// before they are planned.
+// Topology limits. Every step reads all clusters, so a run's cost grows with replicas times clusters (see docs/benchmarks.md). The limits
+// are far above any real deployment, and catch typos such as 300000 for 3.
 const (
 	maxClusters      = 200
 	maxTotalReplicas = survival.MaxTotalReplicas
 	maxPoolReplicas  = 1000
 )
 
-// tooManyClusters refuses a topology with more clusters than quorate supports before anything else is checked: the other
-// problems of so many clusters would fill the screen.
+// tooManyClusters runs before all other checks, whose output for so many clusters would flood the screen.
 func tooManyClusters(topology *yaml.Node, f *findings) bool {
 	spec, n := valueAt(topology, "spec"), 0
 	for _, region := range itemsOf(valueAt(spec, "regions")) {
@@ -35,7 +33,7 @@ func tooManyClusters(topology *yaml.Node, f *findings) bool {
 	return true
 }
 
-// valueAt returns the value of a key and follows an alias; it is nil if the node has no such key.
+// valueAt is mappingValue, but follows aliases. It returns nil if n is not a mapping.
 func valueAt(n *yaml.Node, key string) *yaml.Node {
 	if n = behind(n); n == nil || n.Kind != yaml.MappingNode {
 		return nil
@@ -43,7 +41,7 @@ func valueAt(n *yaml.Node, key string) *yaml.Node {
 	return behind(valueOf(n, key))
 }
 
-// itemsOf returns the items of a list, and none if the node is not a list.
+// itemsOf returns nil if n is not a sequence.
 func itemsOf(n *yaml.Node) []*yaml.Node {
 	if n = behind(n); n == nil || n.Kind != yaml.SequenceNode {
 		return nil
@@ -51,7 +49,6 @@ func itemsOf(n *yaml.Node) []*yaml.Node {
 	return n.Content
 }
 
-// behind returns the node that an alias stands for, or else the node itself.
 func behind(n *yaml.Node) *yaml.Node {
 	if n != nil && n.Kind == yaml.AliasNode {
 		return n.Alias

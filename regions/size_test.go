@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// sized returns a topology of regions with one cluster each, of as many replicas.
+// sized returns a topology with one cluster per region, each with the given replica count.
 func sized(clusters, replicas int) string {
 	var b strings.Builder
 	b.WriteString(`apiVersion: quorate.dev/v1alpha1
@@ -28,7 +28,7 @@ spec:
 	return b.String()
 }
 
-// A topology is accepted up to the limits. Beyond them it is refused with one problem, whatever else is wrong with it.
+// Beyond a limit, exactly one problem is reported, whatever else is wrong.
 func TestSizes(t *testing.T) {
 	aliased := strings.Replace(sized(1, 1), "  - {name: r0", "  - &r {name: r0", 1) + strings.Repeat("  - *r\n", maxClusters)
 	wrong := strings.ReplaceAll(sized(maxClusters+1, 1), "replicas", "replcas")

@@ -2,14 +2,14 @@ package regions
 
 import "slices"
 
-// seedSlots is the number of seed names, join-0 to join-4. It never changes: the list of seeds is an argument of every pod, so
-// a change would restart all of them.
+// seedSlots is the number of seed DNS names, join-0 to join-4. It must never change: the list is an argument of every pod, so all would
+// restart.
 const seedSlots = 5
 
-// Slots assigns the five seed names to replicas, slot 0 first. It takes replicas from the regions in turn, and within a region
-// from its clusters in turn, lowest ordinal first, so that seeds are left whichever region is lost. A recorded slot keeps its
-// replica as long as the topology declares it. So slot 0 stays where the database was initialised, and what running replicas
-// have resolved stays right. With fewer than five replicas, some have several slots; a new replica gets one of these.
+// Slots assigns the five seed DNS names to replicas. It picks round-robin across regions and their clusters, lowest ordinal first, so
+// that seeds remain after any region outage. A recorded seed keeps its replica while the topology declares it, so seed 0 stays where the
+// database was initialised and resolved addresses stay valid. With fewer than five replicas, some have several seeds, one of which a new
+// replica takes.
 //
 // The result is empty if the topology declares no replicas.
 func Slots(t *Topology, recorded []ReplicaID) []ReplicaID {

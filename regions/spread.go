@@ -14,11 +14,11 @@ const (
 
 func spreadModes() []string { return []string{SpreadEnabled, SpreadDisabled} }
 
-// Spreads reports whether quorate gives the replicas of the user's own manifests their names in the zone, the seeds and their place, and
-// sees to it that the data is spread as the promise needs.
+// Spreads reports whether spec.spread is enabled: quorate then adds DNS names, seeds and locality to the user's own manifests, and places
+// the data to meet the survival goal.
 func Spreads(t *Topology) bool { return t.Spec.Spread == SpreadEnabled }
 
-// spread checks that field, and those that manifests of the user's own can follow only with it, or not at all.
+// spread checks spec.spread, and the fields that with spec.base require it or are unsupported.
 func (c profileCheck) spread() {
 	const path = "spec.spread"
 	s := c.t.Spec

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What manifests of the user's own can follow only with spec.spread, or not at all, is refused at its own field.
+// With spec.base, a field that requires spec.spread or is unsupported is reported at its own path.
 func TestSpreadFields(t *testing.T) {
 	t.Parallel()
 	const etcd, nodes = "profile: etcd, base: ./base", "profile: cockroachdb, base: ./base"

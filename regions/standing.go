@@ -5,26 +5,25 @@ import (
 	"slices"
 )
 
-// Standing says which clusters decide on the lock, as far as the Leases show it (decision 26). Everybody who may write in one
-// namespace can change the Lease there. So a single Lease never makes it easier to get the lock, and seldom makes it harder.
+// Standing is the lock quorum that applies, as far as the Leases show (decision 26). Anyone with write access to one namespace can change
+// its Lease, so a single Lease never makes the lock easier to acquire, and rarely makes it harder.
 type Standing struct {
 	Electorate
-	// Beside is another electorate whose majority is needed too; nil if there is none.
+	// Beside is a second lock quorum in which a majority is also needed, if any.
 	Beside *Electorate
-	// Open is true if nobody can tell yet which of the two is right. A run that has the majority of both may go on, but does
-	// not change who votes.
+	// Open is true if it is unknown which of the two is correct. A run with a majority of both may continue, but must not change the
+	// voters.
 	Open bool
-	// By is the cluster whose Lease alone names this electorate; empty if others name it too.
+	// By is the cluster whose Lease is the only one with this lock quorum; empty if others confirm it.
 	By string
 }
 
-// Stands finds out which clusters decide. told has the electorate that each readable Lease names, with epoch 0 if it names
-// none; declared are the voters of the topology.
+// Stands determines the lock quorum that applies. byLease has the one in each readable Lease, with epoch 0 if it has none; declared are
+// the topology's voters.
 //
-// The newest electorate counts if another Lease or the topology names the same. If not, there are three explanations: that
-// Lease may lie, a run may have died after it had written only this one, or the other clusters that know may not answer. So it
-// matters how many voters of the next newest electorate can know of it, since a run needs the agreement of most of them before
-// it changes who votes.
+// The newest lock quorum applies if another Lease or the topology confirms it. Otherwise its Lease may be forged, a run may have crashed
+// after writing only that Lease, or the other clusters that have it may be unreachable. A run needs a majority of the previous voters
+// before it changes them, so the result depends on how many voters of the next newest lock quorum could have stored the change.
 func Stands(declared []string, told map[string]Electorate) Standing {
 	newest, by := newestTold(told)
 	if newest.Epoch == 0 {
@@ -50,8 +49,7 @@ func Stands(declared []string, told map[string]Electorate) Standing {
 	return Stands(declared, others)
 }
 
-// StandingNow returns which clusters decide, by what was seen in those that answered. If no Lease names an electorate, there
-// has been no run yet, and it follows from the records and the topology together.
+// StandingNow resolves the lock quorum from the states of the reachable clusters.
 func StandingNow(t *Topology, states []ClusterState) Standing {
 	told := map[string]Electorate{}
 	for _, s := range states {
@@ -63,7 +61,8 @@ func StandingNow(t *Topology, states []ClusterState) Standing {
 	return StandsOr(t, told, ElectorateNow(t, states))
 }
 
-// StandsOr is Stands for a topology. If no Lease names an electorate, the records and the topology count.
+// StandsOr is ResolveLockQuorum for a topology. If no Lease has a lock quorum yet, a run needs a majority of both the recorded and the
+// declared voters.
 func StandsOr(t *Topology, told map[string]Electorate, recorded Electorate) Standing {
 	declared := Electorate{Voters: Voters(t)}
 	if newest, _ := newestTold(told); newest.Epoch > 0 || len(recorded.Voters) == 0 || recorded.sameVoters(declared) {
@@ -72,7 +71,7 @@ func StandsOr(t *Topology, told map[string]Electorate, recorded Electorate) Stan
 	return Standing{Electorate: recorded, Beside: &declared}
 }
 
-// newestTold returns the newest electorate that Leases name, and the first cluster, by name, whose Lease names it.
+// newestTold returns the newest lock quorum, and the first cluster by name whose Lease has it.
 func newestTold(told map[string]Electorate) (newest Electorate, by string) {
 	for _, cluster := range slices.Sorted(maps.Keys(told)) {
 		if next := newest.Newest(told[cluster]); by == "" || !next.sameTime(newest) {
@@ -82,7 +81,7 @@ func newestTold(told map[string]Electorate) (newest Electorate, by string) {
 	return newest, by
 }
 
-// toldTwice reports whether at least two clusters name the newest electorate, so that it stays the newest without the first of them.
+// toldTwice reports whether at least two Leases have the newest lock quorum's voters.
 func toldTwice(told map[string]Electorate) bool {
 	newest, by := newestTold(told)
 	others := maps.Clone(told)
@@ -97,10 +96,10 @@ func (e Electorate) sameVoters(o Electorate) bool {
 	return slices.Equal(e.Voters, o.Voters) && slices.Equal(e.Former, o.Former)
 }
 
-// Carries reports whether the clusters for which has is true are a majority wherever one is needed.
+// Carries reports whether the clusters for which has returns true are a majority of every required lock quorum.
 func (s Standing) Carries(has func(cluster string) bool) bool { return s.Lacking(has) == nil }
 
-// Lacking returns the electorate in which those clusters are no majority; nil if they are enough.
+// Lacking returns a lock quorum in which those clusters are not a majority, or nil.
 func (s Standing) Lacking(has func(cluster string) bool) *Electorate {
 	switch {
 	case s.Beside != nil && !s.Beside.Carries(has):
@@ -111,7 +110,7 @@ func (s Standing) Lacking(has func(cluster string) bool) *Electorate {
 	return nil
 }
 
-// Without returns the same standing without the clusters that people gave up for a while.
+// Without removes the clusters that the user has temporarily excluded.
 func (s Standing) Without(clusters []string) Standing {
 	s.Electorate = s.Electorate.Without(clusters)
 	if s.Beside != nil {

@@ -7,28 +7,28 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Clusters may get a vote or lose it, and a run may die at any point: two runs that each have a majority, by what they can
-// know, still have a cluster in common. planner/rollout/fence.go makes the moves in this order.
+// Voters may change and runs may crash at any point, but two runs that each see a majority must share a cluster. The engine in
+// planner/rollout makes the transitions in the same order.
 func TestNoTwoMajorities(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) { newElections(t, "").run() })
 }
 
-// One Lease may say anything, and something else each time. It is never enough alone, and it does not keep out a run that has
-// all Leases, if the others agree. Two runs have a cluster in common, unless only the liar knew of a change of voters.
+// One Lease may have arbitrary, changing content. It must never suffice alone, nor block a run that holds all Leases if the others agree.
+// Two runs must share a cluster, unless only that Lease had stored a change of voters.
 func TestNoTwoMajoritiesByALie(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) { newElections(t, "a").run() })
 }
 
-// elections are runs one after the other, each of which may die at any moment.
+// elections simulates consecutive runs, each of which may crash at any point.
 type elections struct {
 	t     *rapid.T
 	names []string
-	liar  string // whose Lease lies; empty: none does
+	liar  string // the cluster whose Lease is forged, if any
 	known map[string]Term
-	last  []string // the Leases of the last run that had most
-	by    Standing // which decided then
+	last  []string // the Leases of the last run that had a majority
+	by    Standing // the lock quorum of that run
 }
 
 func newElections(t *rapid.T, liar string) *elections {
@@ -39,7 +39,6 @@ func newElections(t *rapid.T, liar string) *elections {
 	return e
 }
 
-// some returns a few clusters, in any order.
 func (e *elections) some(what string, more ...string) []string {
 	return rapid.SliceOfNDistinct(rapid.SampledFrom(append(more, e.names...)), 1, len(e.names), rapid.ID[string]).Draw(e.t, what)
 }
@@ -48,7 +47,7 @@ func (e *elections) run() {
 	for range rapid.IntRange(20, 40).Draw(e.t, "runs") {
 		taken, wanted := e.some("taken"), slices.Sorted(slices.Values(e.some("wanted")))
 		if e.liar != "" && slices.Equal(e.lie(), wanted) {
-			continue // the topology says the same
+			continue // the topology confirms the forged voters
 		}
 		epoch, told := 0, map[string]Electorate{}
 		for _, cluster := range taken {
@@ -61,7 +60,7 @@ func (e *elections) run() {
 			continue
 		}
 		if slices.Equal(taken, []string{e.liar}) {
-			if !slices.Equal(wanted, taken) { // else it is alone by the topology too
+			if !slices.Equal(wanted, taken) { // otherwise the topology also makes it the only voter
 				e.t.Fatalf("the faulty cluster alone is a majority: %+v by %+v", standing, e.known)
 			}
 			continue
@@ -74,7 +73,7 @@ func (e *elections) run() {
 	}
 }
 
-// lie makes the liar's Lease name other voters, some of which never existed.
+// lie writes random voters into the forged Lease, some of which never existed.
 func (e *elections) lie() (voters []string) {
 	some := func(what string) []string { return slices.Sorted(slices.Values(e.some(what, "ghost", "phantom"))) }
 	lie := Electorate{
@@ -87,8 +86,8 @@ func (e *elections) lie() (voters []string) {
 	return lie.Voters
 }
 
-// mayKeepOut checks that a run with all Leases gets in if the honest ones agree. If a run died while it was telling them, the
-// topology must name the same voters too.
+// mayKeepOut fails if a run with all Leases is locked out although the genuine Leases agree. If a run crashed while updating them, the
+// topology must have the same voters too.
 func (e *elections) mayKeepOut(taken, wanted []string, standing Standing) {
 	honest := slices.DeleteFunc(slices.Clone(e.names), func(cluster string) bool { return cluster == e.liar })
 	first := e.known[honest[0]].Electorate
@@ -96,20 +95,19 @@ func (e *elections) mayKeepOut(taken, wanted []string, standing Standing) {
 		other := e.known[cluster].Electorate
 		return !other.sameVoters(first) || !other.sameTime(first) && !other.sameVoters(Electorate{Voters: wanted})
 	})
-	without := first.Carries(func(cluster string) bool { return cluster != e.liar }) // who has the only vote decides
+	without := first.Carries(func(cluster string) bool { return cluster != e.liar }) // a sole voter always decides
 	if agree && without && len(taken) == len(e.names) {
 		e.t.Fatalf("holding all Leases is not enough for %+v by %+v", standing, e.known)
 	}
 }
 
-// misled reports whether only the liar, among the clusters that the run has asked, knows of a change of voters.
+// misled reports whether a newer lock quorum exists in a genuine Lease that the run did not acquire.
 func (e *elections) misled(taken []string) bool {
 	return e.liar != "" && slices.ContainsFunc(e.names, func(cluster string) bool {
 		return cluster != e.liar && !slices.Contains(taken, cluster) && !e.by.Newest(e.known[cluster].Electorate).sameTime(e.by.Electorate)
 	})
 }
 
-// meets checks that the run and the one before have a cluster in common.
 func (e *elections) meets(taken []string, standing Standing) {
 	if e.last == nil || slices.ContainsFunc(taken, func(cluster string) bool { return slices.Contains(e.last, cluster) }) {
 		return
@@ -122,9 +120,9 @@ func (e *elections) meets(taken []string, standing Standing) {
 	}
 }
 
-// move tells the clusters whose Leases the run has taken what it decides.
+// move writes the run's epoch and lock quorum transitions to the Leases that it acquired.
 func (e *elections) move(taken, wanted []string, epoch int, standing Standing) {
-	tell := func(change func(*Term)) (lives bool) { // it may die while it tells them
+	tell := func(change func(*Term)) (lives bool) { // the run may crash partway
 		took := taken[:rapid.IntRange(0, len(taken)).Draw(e.t, "took")]
 		for _, cluster := range took {
 			t := e.known[cluster]

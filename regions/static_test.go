@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// kv returns a static cluster of five members over three regions, and what is wrong with it.
+// kv parses a static five-member topology across three regions, with the given spec fields.
 func kv(spec string) (*Topology, Problems) {
 	return Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -58,7 +58,7 @@ func TestEtcdTopology(t *testing.T) {
 	}
 }
 
-// A member may be ready before there is a quorum. So one ready member does not make a database, but a majority does.
+// A member can be ready before there is a quorum.
 func TestStaticClusterHoldsData(t *testing.T) {
 	top, _ := kv(kvSpec)
 	up := func(cluster string, n int) ClusterState {
@@ -90,7 +90,7 @@ func TestStaticClusterHoldsData(t *testing.T) {
 	}
 }
 
-// Every declared replica of a static cluster is a member, created or not. In other databases only the created ones are.
+// Every declared replica of a static cluster is a member, created or not. In other databases only created replicas are.
 func TestLiveLayoutOfStaticCluster(t *testing.T) {
 	top, _ := kv(kvSpec)
 	states := []ClusterState{

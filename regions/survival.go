@@ -15,7 +15,7 @@ type (
 	ReplicaID   = survival.ReplicaID
 )
 
-// The failures that can be promised, weakest first.
+// The survival goals, weakest first.
 const (
 	FailureNone   = survival.FailureNone
 	FailureNode   = survival.FailureNode
@@ -23,23 +23,23 @@ const (
 	FailureRegion = survival.FailureRegion
 )
 
-// Failures returns the real failures (none is not one), weakest first.
+// Failures returns all failures except FailureNone, smallest first.
 func Failures() []Failure { return survival.Failures() }
 
-// The models known today.
+// The supported quorum models.
 const (
 	ModelNone        = survival.ModelNone
 	ModelQuorumGroup = survival.ModelQuorumGroup
 	ModelRanges      = survival.ModelRanges
 )
 
-// VotersOf returns the number of voters in the rule with this name; 0: there is none.
+// VotersOf returns the number of voters in the named rule, or 0 if there is none.
 func VotersOf(rules []Replication, name string) int { return survival.VotersOf(rules, name) }
 
-// Kinds returns one rule of each kind, the weakest first: rules with equal voters survive the same failures.
+// Kinds returns one rule for each distinct fault tolerance, weakest first.
 func Kinds(rules []Replication) []Replication { return survival.Kinds(rules) }
 
-// Placed returns the rules that are left once all ranges are spread.
+// Placed returns the rules that remain once all ranges are spread across regions.
 func Placed(rules []Replication) []Replication { return survival.Placed(rules) }
 
 // ParseReplicaID reads <cluster>/<pool>-<ordinal>, as String writes it.

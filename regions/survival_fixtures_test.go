@@ -1,6 +1,6 @@
 package regions
 
-// shape describes a layout: for each region its zones, for each zone its number of replicas.
+// shape is the number of replicas by region and zone.
 type shape [][]int
 
 // usual is three regions of three replicas, one in each of three zones.

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// DeclaredLayout returns the layout as the topology declares it: each replica is on a node of its own, in its declared zone.
-// LiveLayout returns the real one.
+// DeclaredLayout returns the layout that the topology declares, with each replica on its own node in its declared availability zone.
+// LiveLayout returns the observed one.
 func DeclaredLayout(t *Topology) Layout {
 	l := t.emptyLayout()
 	for _, r := range t.Replicas() {
@@ -25,7 +25,7 @@ func (t *Topology) declaredMember(r Replica) Member {
 	return Member{ID: r.ID, Region: r.Region, Zone: t.visibleZone(r.Zone)}
 }
 
-// visibleZone hides zones from a database that places its voters by rules but does not know the zones of its nodes.
+// visibleZone returns "" if the database places its own voters but does not know its replicas' availability zones.
 func (t *Topology) visibleZone(zone string) string {
 	if t.Spec.Locality.Zone == zoneNone && t.Spec.Survive.Model == ModelRanges {
 		return ""
@@ -33,14 +33,13 @@ func (t *Topology) visibleZone(zone string) string {
 	return zone
 }
 
-// LiveLayout returns the layout as it was observed. The members of a cluster that was seen are the replicas that were created:
-// the StatefulSets' ordinals below spec.replicas, every pod, and every replica that has a volume claim, declared or not. A
-// replica that is declared but was never created is not a member yet, so that growing costs no slack. One that is gone is still
-// a member. A cluster without a state counts as declared, and so does one that was emptied. In a static cluster
-// (DeclaresMembers) every declared replica is a member, created or not.
+// LiveLayout returns the observed layout. The members of an observed cluster are the replicas that were created, declared or not: the
+// StatefulSets' ordinals, every pod, and every replica with a PVC. A replica that was never created is not a member yet, so a scale-up
+// costs no quorum margin; one that has disappeared still is. An unobserved or emptied cluster counts as declared. With
+// HasStaticMembership, every declared replica is a member.
 //
-// A member whose pod is on a node has that node and the zone that was observed there; the zone is unknown if no label names it.
-// Every other member has a node of its own. Its zone is the declared one, or else the one where it will probably come back.
+// A scheduled member has its observed node and availability zone, which is unknown if there is no label. Any other member has its own
+// node, in its declared zone or the one where it will probably be scheduled.
 func LiveLayout(t *Topology, states []ClusterState) Layout {
 	l, pools := t.emptyLayout(), t.PoolNames()
 	seen := map[string]ClusterState{}
@@ -76,7 +75,6 @@ func (t *Topology) undeclaredClusterMembers(states []ClusterState, left map[stri
 	return out
 }
 
-// membersIn returns the members of a cluster that was seen.
 func (t *Topology) membersIn(region string, c Cluster, state ClusterState, pools []string) []Replica {
 	members := t.created(region, c, state, pools)
 	if !t.DeclaresMembers() {
@@ -91,8 +89,8 @@ func (t *Topology) membersIn(region string, c Cluster, state ClusterState, pools
 	return members
 }
 
-// created returns the replicas of a cluster that exist or have existed, by pool and ordinal. Volume claims count for the given
-// pools, and for those that the cluster was seen to have.
+// created returns the replicas of a cluster that exist or have existed, sorted. It considers the PVCs of the given and the observed
+// pools.
 func (t *Topology) created(region string, c Cluster, state ClusterState, pools []string) []Replica {
 	ids := map[ReplicaID]bool{}
 	for _, set := range state.StatefulSets {
@@ -152,8 +150,8 @@ func (t *Topology) locateMembers(replicas []Replica, state ClusterState) []Membe
 	return out
 }
 
-// giveWay moves each member without a node from the zone in which it is declared to one of these that has fewer members, if any has.
-// Schedulers spread pods over the zones, but not in the order of their ordinals.
+// giveWay moves each unscheduled member from its declared zone to a less populated one, if any. The scheduler spreads pods across zones,
+// but not in ordinal order.
 func giveWay(members []Member, zones []string) {
 	taken := map[string]int{}
 	for _, m := range members {
@@ -181,8 +179,7 @@ func (t *Topology) locateMember(r Replica, state ClusterState) Member {
 	return m
 }
 
-// FindPod returns the replica's pod; nil if there is none. It looks at the place of the ordinal first: there the pod is if the
-// cluster has one pool and all its pods.
+// FindPod returns the replica's pod, or nil. It tries the ordinal as an index first, which is right for a single, complete pool.
 func FindPod(state ClusterState, id ReplicaID) *PodState {
 	if at := id.Ordinal; at >= 0 && at < len(state.Pods) && state.Pods[at].ID == id {
 		return &state.Pods[at]

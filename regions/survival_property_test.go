@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// smallLayout draws a layout small enough to enumerate: up to eight members in
-// up to five regions of up to three zones, some on shared nodes.
+// smallLayout generates a layout small enough to enumerate: up to eight members in up to five regions of up to three zones, some on
+// shared nodes.
 func smallLayout(t *rapid.T) Layout {
 	l := Layout{
 		Model:   rapid.SampledFrom([]Model{ModelRanges, ModelQuorumGroup}).Draw(t, "model"),
@@ -29,13 +29,13 @@ func smallLayout(t *rapid.T) Layout {
 	return l
 }
 
-// set is a set of members as bits.
+// set is a bit set of member indexes.
 type set uint
 
 func (s set) has(i int) bool { return s>>i&1 == 1 }
 func (s set) size() int      { return bits.OnesCount(uint(s)) }
 
-// brute finds the answers by listing every placement that the rules allow. It shares no code with the arithmetic.
+// brute enumerates every voter placement that the rules allow. It shares no code with the implementation.
 type brute struct {
 	l       Layout
 	voters  int
@@ -62,7 +62,7 @@ func newBrute(l Layout) brute {
 	if l.Promise == FailureRegion {
 		home = b.voters - (b.voters/2 + 1)
 	}
-	room := min(b.voters, len(l.Members)) // those that find no member are missing
+	room := min(b.voters, len(l.Members)) // voters without a member are missing
 	for ; len(b.groups) == 0; home++ {
 		for s := range set(1) << len(l.Members) {
 			if s.size() == room && b.allowed(s, home) {
@@ -73,7 +73,6 @@ func newBrute(l Layout) brute {
 	return b
 }
 
-// allowed checks one placement against the bounds of region and zone.
 func (b brute) allowed(s set, home int) bool {
 	for region, members := range b.regions {
 		if (s & members).size() > home {
@@ -93,7 +92,7 @@ func (b brute) allowed(s set, home int) bool {
 	return true
 }
 
-// slack returns the worst group's with the set lost.
+// slack returns the worst group's margin without the lost members.
 func (b brute) slack(lost set) int {
 	worst := len(b.l.Members)
 	for _, g := range b.groups {
@@ -117,7 +116,7 @@ func (b brute) survives(f Failure, down set) bool {
 		domains[key] |= 1 << i
 	}
 	if len(domains) == 0 {
-		return false // nobody is there
+		return false // no members
 	}
 	for _, d := range domains {
 		if b.slack(down|d) < 0 {
@@ -176,7 +175,7 @@ func TestWorstExposureIsTheWorstChoice(t *testing.T) {
 	})
 }
 
-// TestExposureIsMonotone shows that taking one more replica down never helps. So a plan only needs to check the largest sets of replicas.
+// Taking another replica down never helps, so a plan only needs to check the largest sets of replicas.
 func TestExposureIsMonotone(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := smallLayout(t)

@@ -12,25 +12,24 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// SyntaxError is a YAML parser's error in words that help the author of the file.
+// SyntaxError is a YAML parse error, reworded for the file's author.
 type SyntaxError struct {
 	Line    int // 1-based
 	Message string
-	Hint    string // what to do about it
+	Hint    string // how to fix it
 }
 
-// syntax records an error of the YAML parser at the line that its text names.
 func (f *findings) syntax(err error, data []byte, file string) {
 	e := ExplainYAML(err, data)
 	f.errorAt(place{line: e.Line}, "", codeNotYAML, e.Hint, "%s is not valid YAML: %s", name(file), e.Message)
 }
 
-// ExplainYAML says where in a file the YAML parser found an error, and what to do about it.
+// ExplainYAML returns the line of a YAML parser's error, and how to fix it.
 func ExplainYAML(err error, data []byte) SyntaxError {
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	line := 1
 	if m := regexp.MustCompile(`^line (\d+): (.*)$`).FindStringSubmatch(message); m != nil {
-		line, _ = strconv.Atoi(m[1]) // digits by the expression; an overflow leaves a number past the file
+		line, _ = strconv.Atoi(m[1]) // the pattern guarantees digits; an overflow is clamped below
 		message = m[2]
 		// The library counts the lines of its scanner from 1, but those of its parser from 0.
 		if strings.HasPrefix(message, "did not find expected") {
@@ -66,7 +65,7 @@ func diagnoseSyntax(data []byte, line int) (SyntaxError, bool) {
 	return all.explain(0)
 }
 
-// CheckYAML returns the first syntax error in the documents of a text, for ExplainYAML.
+// CheckYAML returns the first syntax error in any document of the text, for ExplainYAMLError.
 func CheckYAML(text []byte) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	for {
@@ -79,7 +78,7 @@ func CheckYAML(text []byte) error {
 	}
 }
 
-// withoutAlias removes the word after a * from a message: it may be a password that needs quotes.
+// withoutAlias removes an unknown alias's name from a message: it may be an unquoted password that starts with *.
 func withoutAlias(message string) string {
 	return regexp.MustCompile(`unknown anchor '.+' referenced`).ReplaceAllString(message,
 		"unknown alias: YAML reads a value that starts with * as an alias. Quote the value, or define the anchor (&)")

@@ -11,7 +11,7 @@ import (
 
 const cronFields = "the fields are minute (0-59), hour (0-23), day (1-31), month (1-12) and weekday (0-6)"
 
-// CheckTimetable reads the schedule of a CronJob with the library that Kubernetes uses. It does not know @reboot, and Sunday is 0.
+// CheckTimetable parses a CronJob schedule with the library that Kubernetes uses. @reboot is not supported, and Sunday is 0.
 func CheckTimetable(when string) error {
 	fields := strings.Fields(when)
 	switch {
@@ -38,5 +38,5 @@ func CheckTimetable(when string) error {
 	return nil
 }
 
-// IsLocalZone reports whether a name stands for the machine's own time zone, which differs between machines.
+// IsLocalZone reports whether a name refers to the machine's own time zone.
 func IsLocalZone(name string) bool { return strings.EqualFold(name, "Local") || name == "localtime" }

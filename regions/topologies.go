@@ -14,29 +14,26 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Topologies are the topologies that a cluster's latest runs worked towards, newest first, so that one of them can be restored.
-// It is a document compressed with gzip, since a topology of hundreds of clusters is long and repeats much.
+// Topologies holds the topologies of a cluster's latest runs, newest first, for rollbacks. It is gzip-compressed JSON, because a large
+// topology is long and repetitive.
 type Topologies string
 
-// What a cluster keeps of topologies is limited: a ConfigMap has room for 1 MiB, and every look at the cluster reads it.
+// The topology history is limited, because a ConfigMap holds at most 1 MiB and every observation reads it.
 const (
 	mostTopologies    = 10
 	mostTopologyBytes = 128 << 10 // compressed
 	mostTopologyText  = mostTopologies * 2 * maxFileSize
 )
 
-// keptTopology is one of the kept topologies.
 type keptTopology struct {
 	ID   string `json:"id"`
 	Text string `json:"text"`
-	// Clean is the digest of the text without any values of Secrets. Up to commit 15f7125 there was no such field, and the ID
-	// was the digest of a text that could contain such values. If they were removed later, Clean shows that the text is not
-	// damaged.
+	// Clean is the digest of the redacted text. Entries written up to commit 15f7125 lack it, and their ID is the digest of the
+	// unredacted text. If such an entry was redacted later, Clean shows that its text is intact.
 	Clean string `json:"clean,omitempty"`
 }
 
-// TopologyID returns the ID of a topology. It is made from the text without the values that its patches write into Secrets:
-// otherwise somebody who knows the rest of the text could guess them from the digest.
+// TopologyID returns a digest of the topology with its Secret values redacted, so that they cannot be guessed from the digest.
 func TopologyID(text string) string {
 	without, some, err := WithoutSecrets(text)
 	if err != nil {
@@ -45,7 +42,6 @@ func TopologyID(text string) string {
 	return idOf(without, some)
 }
 
-// idOf returns the ID of a text without secrets; some says whether any were removed.
 func idOf(without string, some bool) string {
 	if some {
 		without = withoutSecrets + without
@@ -53,8 +49,8 @@ func idOf(without string, some bool) string {
 	return digestOf(without)
 }
 
-// withoutSecrets is put before a text from which secrets were removed when its ID is made. So an older quorate, which does not
-// know about them, does not take the text for a complete one and writes no HiddenValue into a Secret.
+// withoutSecrets is prepended to redacted text when its ID is computed. An older quorate then rejects the entry, instead of writing
+// RedactedValue into a Secret.
 const withoutSecrets = "without secrets\n"
 
 func digestOf(text string) string {
@@ -62,12 +58,12 @@ func digestOf(text string) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// named reports whether the ID follows from the text, so that the text can be trusted if the ID can.
+// named reports whether the ID is the text's digest, so that the text is as trustworthy as the ID.
 func (k keptTopology) named() bool {
 	return k.ID == digestOf(k.Text) || k.ID == digestOf(withoutSecrets+k.Text)
 }
 
-// Uncommented returns a topology file without its comments: they are for its readers, and may say things that no cluster should keep.
+// Uncommented returns a topology file without its comments, which may contain things that should not be stored in a cluster.
 func Uncommented(data []byte) (string, error) {
 	node := document(data, "", newFindings())
 	if node == nil {
@@ -84,9 +80,9 @@ func dropComments(node *yaml.Node) {
 	}
 }
 
-// With puts a topology in front, without the values of Secrets, and removes such values from the topologies that are already
-// there. With an empty text it only does the latter. If there are too many, the oldest are dropped; a topology that is too
-// large even alone is not kept. Documents that cannot be read are treated as in Runs.
+// With prepends a redacted topology, and redacts the existing entries. With empty text it does only the latter. It drops the oldest
+// entries beyond the limits, and does not store a topology that alone exceeds them. Unreadable documents are handled as in
+// RunHistory.WithRun.
 func (t Topologies) With(text string) (Topologies, error) {
 	known, err := t.open()
 	if _, later := errors.AsType[laterFormat](err); later {
@@ -122,14 +118,13 @@ func (t Topologies) With(text string) (Topologies, error) {
 	return before, nil
 }
 
-// whole reports whether the text is the same as when its secrets were removed.
+// whole reports whether the text is unchanged since it was redacted.
 func (k keptTopology) whole() bool { return k.Clean == digestOf(k.Text) }
 
-// is reports whether this is the entry of a text without secrets.
+// is reports whether this is a valid entry with exactly this text.
 func (k keptTopology) is(text string) bool { return k.Text == text && k.named() }
 
-// clean removes the values of Secrets from all entries, and reports whether any entry has changed. The IDs stay, since runs
-// refer to them.
+// clean redacts all entries, and reports whether any changed. The IDs stay, because runs refer to them.
 func (k *kept) clean() (changed bool) {
 	for i, entry := range k.entries {
 		found := readTopology(entry)
@@ -138,9 +133,9 @@ func (k *kept) clean() (changed bool) {
 		}
 		without, _, err := WithoutSecrets(found.Text)
 		if err != nil {
-			without = "" // nobody can go back to it, or tell what is in it
+			without = "" // unparsable text cannot be redacted or rolled back to
 		}
-		members := map[string]json.RawMessage{} // a later quorate may have added some
+		members := map[string]json.RawMessage{} // preserve fields from a newer quorate
 		if without == found.Text && !found.named() || json.Unmarshal(entry, &members) != nil {
 			continue
 		}
@@ -159,11 +154,10 @@ func jsonText(text string) json.RawMessage {
 	return out
 }
 
-// Text returns the text of a topology, whose ID must follow from it. It is empty if the topology is not on record any more, or
-// cannot be read.
+// Text returns a topology whose text matches the ID, or "" if it is no longer stored or is unreadable.
 func (t Topologies) Text(id string) string { return t.find(id, keptTopology.named) }
 
-// find returns the text of a topology by its ID, if the entry is right.
+// find returns the text of the first valid entry with the ID.
 func (t Topologies) find(id string, right func(keptTopology) bool) string {
 	known, _ := t.open()
 	for _, entry := range known.entries {
@@ -174,8 +168,8 @@ func (t Topologies) find(id string, right func(keptTopology) bool) string {
 	return ""
 }
 
-// cleanedText returns the text of a topology from which values of Secrets were removed after it had got its ID. The ID does not
-// show whether the text is the right one, so most of the clusters that keep topologies must have the same text.
+// cleanedText returns a topology that was redacted after it got its ID. The ID cannot verify such text, so a majority of the clusters
+// with a topology history must agree on it.
 func cleanedText(states []ClusterState, id string) string {
 	var told []string
 	for _, s := range states {
@@ -221,7 +215,7 @@ func compress(document kept) (Topologies, error) {
 	return Topologies(out.String()), nil
 }
 
-// readTopology returns a topology without an ID if the entry is damaged.
+// readTopology returns the zero value for a corrupt entry.
 func readTopology(entry json.RawMessage) keptTopology {
 	var out keptTopology
 	if json.Unmarshal(entry, &out) != nil {

@@ -12,13 +12,13 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// formerly returns the topologies of a cluster in the form that commit 15f7125 wrote.
+// formerly returns an unredacted history in the format of commit 15f7125.
 func formerly(t *testing.T, texts ...string) Topologies {
 	t.Helper()
 	type entry struct {
 		ID   string `json:"id"`
 		Text string `json:"text"`
-		More int    `json:"more"` // of a later version
+		More int    `json:"more"` // a field from a newer version
 	}
 	var entries []entry
 	for _, text := range texts {
@@ -34,7 +34,6 @@ func formerly(t *testing.T, texts ...string) Topologies {
 	return Topologies(out.String())
 }
 
-// stored returns the document that a cluster keeps.
 func stored(t *testing.T, kept Topologies) string {
 	t.Helper()
 	reader, err := gzip.NewReader(strings.NewReader(string(kept)))
@@ -44,8 +43,7 @@ func stored(t *testing.T, kept Topologies) string {
 	return string(text)
 }
 
-// No cluster keeps a value of a Secret, whether it is stored now or was stored by an earlier version. Runs on record still find
-// their topologies.
+// Both new and legacy entries are redacted, and recorded runs still find their topologies.
 func TestTopologiesWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	secret, plain := withPatches(t, secretWith("a", word), secretWith("b", word)), versions(t)(1)
@@ -78,7 +76,7 @@ func TestTopologiesWithoutSecrets(t *testing.T) {
 	}
 }
 
-// An earlier quorate trusts only a text whose digest is the ID. It must not take a text with HiddenValue in it for a complete one.
+// An older quorate trusts only text whose digest is the ID, so it must never accept text with RedactedValue.
 func TestEarlierVersionsDoNotReadStandIns(t *testing.T) {
 	t.Parallel()
 	text := withPatches(t, secretWith("a", word), secretWith("b", word))
@@ -95,8 +93,7 @@ func TestEarlierVersionsDoNotReadStandIns(t *testing.T) {
 	}
 }
 
-// The ID of a text that was cleaned later does not show whether it is the right one, so most clusters decide. A text that
-// somebody has changed counts nowhere.
+// The ID cannot verify an entry that was redacted later, so the majority decides. Tampered text is ignored.
 func TestCleanedTextOfMostClusters(t *testing.T) {
 	t.Parallel()
 	text := withPatches(t, secretWith("a", word), secretWith("b", word))

@@ -10,7 +10,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A topology is the same without its comments.
 func TestUncommented(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/good/*.yaml")
@@ -31,7 +30,6 @@ func TestUncommented(t *testing.T) {
 	assert.Assert(t, err != nil)
 }
 
-// The clusters keep the latest topologies, each once, in limited space.
 func TestTopologies(t *testing.T) {
 	t.Parallel()
 	var kept Topologies
@@ -48,10 +46,10 @@ func TestTopologies(t *testing.T) {
 	for n := range mostTopologies - 1 {
 		kept, _ = kept.With(text(10 + n))
 	}
-	assert.Equal(t, kept.Text(TopologyID(text(1))), text(1)) // which ran last
+	assert.Equal(t, kept.Text(TopologyID(text(1))), text(1)) // the most recently applied one
 	assert.Equal(t, kept.Text(TopologyID(text(2))), "")
 
-	huge := strings.Builder{} // which no compression makes small
+	huge := strings.Builder{} // incompressible
 	for n := range 20_000 {
 		huge.WriteString(TopologyID(text(n)))
 	}
@@ -70,7 +68,6 @@ func TestTopologies(t *testing.T) {
 	assert.Equal(t, unchanged, later)
 }
 
-// kept2 returns a document as a later quorate writes it.
 func kept2(t *testing.T, text string) kept {
 	t.Helper()
 	k, err := openKept(strings.Replace(text, "2.0", "1.0", 1), "topologies")

@@ -1,10 +1,12 @@
-// Package regions contains what quorate knows about a deployment: its topology as declared in one file, the replicas that
-// follow from it, what was observed in the clusters, and the arithmetic of survival.
+// Package regions owns the data model of a deployment: the topology file and its validation, the replicas that it declares, the observed
+// state of the clusters, the state ConfigMap, and the fault tolerance calculation.
 //
-// The package is pure: it uses no disk, no network and no clock.
+// Start with [Topology] in spec_topology.go and [Parse] in spec_parse.go, then [ClusterState] in observed.go and [Layout] in survival.go.
+//
+// The package is pure: it uses no disk, network or clock.
 package regions
 
-// APIVersion and Kind identify the only topology format so far.
+// APIVersion and Kind identify the topology format.
 const (
 	APIVersion = "quorate.dev/v1alpha1"
 	Kind       = "Topology"

@@ -1,13 +1,13 @@
 package regions
 
-// TrustRecord says which certificate authorities (CAs) the replicas of a cluster trust, as the last run that gave them
-// certificates saw it. It outlives the objects with the certificates: if those are deleted, it shows which CA there was.
+// TrustRecord stores the CAs that a cluster's replicas trust, as of the last run that distributed certificates. It still identifies the
+// CA if the certificate objects are deleted.
 type TrustRecord struct {
-	// Trusted are the certificates of the CAs that the replicas trust, as PEM.
+	// Trusted is the PEM bundle of those CAs.
 	Trusted string `json:"trusted,omitempty"`
-	// Unproven is the run that gave the replicas certificates and has not yet seen all of them present these; empty if it has.
+	// Unproven is the run that distributed certificates, until it has verified that all replicas present them.
 	Unproven string `json:"unproven,omitempty"`
 }
 
-// IsZero reports whether nothing is on record.
+// IsZero reports whether nothing is recorded.
 func (r TrustRecord) IsZero() bool { return r == TrustRecord{} }

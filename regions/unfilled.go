@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// placeholder matches a variable of a shell or of Flux, or a template of Helm, Jinja or Go.
+// placeholder matches a shell or Flux variable, or a Helm, Jinja or Go template expression.
 var placeholder = regexp.MustCompile(`\$\{[^}]*\}|\$\([^)]*\)|\$[A-Za-z_][A-Za-z0-9_]*|\{\{.*?\}\}`)
 
-// Unfilled says what is left in a value that another tool should have filled in or decrypted; empty if nothing is. It is for
-// fields in which such a text is always a mistake, since quorate itself fills in nothing.
+// Unfilled describes an unresolved placeholder or encrypted text in a value, or returns "". quorate substitutes nothing, so use it for
+// fields in which such text is always a mistake.
 func Unfilled(value string) string {
 	if strings.HasPrefix(value, "ENC[") || strings.HasPrefix(value, "$ANSIBLE_VAULT") {
 		return "the value is encrypted"
@@ -20,5 +20,5 @@ func Unfilled(value string) string {
 	return ""
 }
 
-// fillIn says what to do about it, in a file that is prepared with another tool.
+// fillIn is appended to the result of DescribePlaceholder.
 const fillIn = ", and quorate does not preprocess the file: run your templating or decryption tool on it first"

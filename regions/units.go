@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// leastBytes is less than any container needs to start, and less than any volume has.
+	// leastBytes is less than any container or volume needs.
 	leastBytes = 1 << 20
 	// tooManyCPUs is more than the largest machines have.
 	tooManyCPUs = 2000
 )
 
-// WrongUnit says what a quantity means that Kubernetes accepts but nobody wants, such as 512m of memory, and what to write
-// instead. Both are empty if the quantity is plausible, or is not a quantity.
+// WrongUnit describes a quantity that is valid but implausible, such as 512m of memory, and suggests a correction. Both results are empty
+// for any other value.
 func WrongUnit(name, value string) (problem, hint string) {
 	q, err := resource.ParseQuantity(value)
 	if err != nil || q.Sign() <= 0 {
@@ -42,7 +42,6 @@ func WrongUnit(name, value string) (problem, hint string) {
 	return "", ""
 }
 
-// units reports quantities that probably have the wrong unit.
 func (c workloadCheck) units() {
 	c.unitsAt("spec", c.t.Spec.Storage, c.t.Spec.Resources)
 	c.eachCluster(func(cl Cluster, _ Region, path string) { c.unitsAt(path, cl.Storage, cl.Resources) })
@@ -66,7 +65,7 @@ func (c workloadCheck) unitsAt(owner string, storage Storage, r Resources) {
 	}
 }
 
-// wholeBytes only warns, since a deployment may already run with such a size. Plans refuse to introduce one.
+// wholeBytes only warns, because a deployment may already use such a size. Plans refuse to introduce one.
 func (c workloadCheck) wholeBytes(path, size string) {
 	if problem, hint := FractionalSize(size); problem != "" {
 		c.warnf(path, CodeFractionalSize, hint, "%s", problem)

@@ -11,16 +11,16 @@ func TestWrongUnit(t *testing.T) {
 		{"memory", "512", true},
 		{"memory", "512k", true},
 		{"memory", "512Mi", false},
-		{"memory", "0.1Gi", false}, // no whole number of bytes, and plain enough
+		{"memory", "0.1Gi", false}, // fractional bytes, but the intent is clear
 		{"memory", "536870912", false},
 		{"storage", "100m", true},
 		{"storage", "100", true},
 		{"storage", "100Gi", false},
 		{"cpu", "500m", false},
-		{"cpu", "1920", false}, // the largest machine that is for hire
+		{"cpu", "1920", false}, // the largest cloud machine
 		{"cpu", "4000", true},
 		{"example.com/gpu", "1", false},
-		{"memory", "much", false}, // said elsewhere
+		{"memory", "much", false}, // reported elsewhere
 	}
 	for _, test := range tests {
 		problem, hint := WrongUnit(test.name, test.value)

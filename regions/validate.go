@@ -1,12 +1,11 @@
 package regions
 
-// checker checks a decoded topology with its defaults. It checks each value once and goes on, so that one run finds every problem.
+// checker checks a decoded topology with its defaults applied. It continues after a problem, so that one pass finds them all.
 type checker struct {
 	*findings
 	t *Topology
 }
 
-// all checks the whole topology, with a type for each subject.
 func (c checker) all() {
 	c.header()
 	profileCheck{c}.check()
@@ -38,7 +37,7 @@ func (c checker) header() {
 	}
 }
 
-// modes checks the fields that have values which are not supported yet.
+// modes checks the fields that have known but unsupported values.
 func (c checker) modes() {
 	s := c.t.Spec
 	c.supported("spec.network.mode", s.Network.Mode, networkModes(), networkFlat)
@@ -47,7 +46,7 @@ func (c checker) modes() {
 	c.security()
 }
 
-// eachCluster visits the clusters in the order of the file, with the path of each.
+// eachCluster visits each cluster and its path, in file order.
 func (c checker) eachCluster(visit func(cl Cluster, r Region, path string)) {
 	for i, r := range c.t.Spec.Regions {
 		for j, cl := range r.Clusters {

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// additionCheck checks components and patches as far as the topology alone allows.
+// additionCheck checks components and patches, without reading their files.
 type additionCheck struct{ checker }
 
 func (c additionCheck) check() {
@@ -32,7 +32,7 @@ func (c additionCheck) listed(owner string, components []string, patches []Patch
 	}
 }
 
-// beside checks that a path stays below the directory of the topology file: anything elsewhere could differ between machines.
+// beside requires a path under the topology file's directory; anything else could differ between machines.
 func (c additionCheck) beside(at, name, code, example string) {
 	clean := path.Clean(name)
 	if name == "" || clean == "." || !fs.ValidPath(clean) || strings.ContainsAny(name, "\\\x00\n") || strings.Contains(name, "://") {
@@ -67,7 +67,7 @@ func (c additionCheck) patch(at string, p Patch) {
 	}
 }
 
-// target checks the selection of the objects by the rules of kustomize.
+// target applies kustomize's rules for targets.
 func (c additionCheck) target(at string, target PatchTarget) {
 	if target == (PatchTarget{}) {
 		c.errorf(at, codeInvalidPatch, "set at least the kind, such as target: {kind: StatefulSet}",

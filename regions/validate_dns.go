@@ -12,7 +12,7 @@ import (
 // maxTTL limits how long a cache may return the old address of a replica.
 const maxTTL = time.Hour
 
-// dnsCheck checks the zone, its publishers and its name servers.
+// dnsCheck checks the DNS zone, its publishers and its servers.
 type dnsCheck struct{ checker }
 
 func (c dnsCheck) check() {
@@ -41,8 +41,8 @@ func (c dnsCheck) check() {
 	nameServerCheck(c).check()
 }
 
-// clusterDomains refuses or warns of a zone within a cluster's own domain. A cluster answers for that domain itself, so only
-// pods that ask the name server first would find the replicas, and these would find nothing else there.
+// clusterDomains reports a DNS zone inside a cluster domain. The cluster DNS is authoritative there, so only pods that query quorate's
+// DNS server first would resolve the replicas, and they could resolve nothing else in that zone.
 func (c dnsCheck) clusterDomains(zone string) {
 	const path, hint = "spec.dns.zone", "use a dedicated DNS zone, such as bank.db.example.com"
 	if zone == "" {
@@ -83,8 +83,7 @@ func (c dnsCheck) publisher(path string, p Publisher) {
 	}
 }
 
-// podResolvers checks the addresses for pods' dnsConfig. They are the only IP addresses in a topology, since a resolver cannot
-// be found by name.
+// podResolvers checks the nameservers for the pods' dnsConfig, which must be IP addresses.
 func (c dnsCheck) podResolvers(path string, servers []string) {
 	seen := map[netip.Addr]bool{}
 	for i, server := range servers {
@@ -106,7 +105,7 @@ func longLabel(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return len(label) > validation.DNS1123LabelMaxLength })
 }
 
-// looksLikeIPv4 reports whether a text has only digits and dots, which no host's name has (RFC 1123 §2.1).
+// looksLikeIPv4 reports whether a host has only digits and dots, which no valid host name does (RFC 1123 §2.1).
 func looksLikeIPv4(host string) bool {
 	for _, r := range host {
 		if r != '.' && (r < '0' || r > '9') {

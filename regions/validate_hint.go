@@ -6,10 +6,9 @@ import (
 	"quorate.dev/quorate/internal/survival"
 )
 
-// promiseHint says why a promise is not kept, and what would keep it.
+// promiseHint explains why a survival goal is not met, and how to meet it.
 type promiseHint struct{ checker }
 
-// reason says why a promise is not kept.
 func (c promiseHint) reason(l Layout, want Failure) string {
 	for _, m := range l.Members {
 		if want == FailureZone && m.Zone == "" {
@@ -23,13 +22,13 @@ func (c promiseHint) reason(l Layout, want Failure) string {
 	return fmt.Sprintf("a quorum needs %d of the %d voters, but the loss of one %s could leave fewer than %d", n/2+1, n, want, n/2+1)
 }
 
-// zonesHidden reports whether the database places voters but does not know the zones.
+// zonesHidden reports whether the database places its own voters without knowing the availability zones.
 func (c promiseHint) zonesHidden() bool {
 	return c.t.Spec.Locality.Zone == zoneNone && c.t.Spec.Survive.Model == ModelRanges
 }
 
-// text says what the layout could promise, and the smallest change that would keep the promise. If there is a second promise,
-// the change keeps that too.
+// text names the strongest goal that the layout meets, and the smallest change that meets want. It prefers a change that meets both
+// survival goals.
 func (c promiseHint) text(l Layout, want Failure, anyDown int) string {
 	could := fmt.Sprintf("the strongest survival goal that this layout meets is \"%s\"", c.strongest(l, anyDown))
 	alone := repair{t: c.t, failure: want}
@@ -50,8 +49,7 @@ func (c promiseHint) text(l Layout, want Failure, anyDown int) string {
 	return could + "; quorate found no small change to the replica layout that would tolerate the loss of one " + string(want)
 }
 
-// smallestChange returns the smallest change in words. If the database does not know its zones, that has to change first:
-// nothing else could help.
+// smallestChange starts with enabling zone locality if a zone goal needs it, because no other change could help.
 func (c promiseHint) smallestChange(r repair) (string, bool) {
 	told := ""
 	if c.zonesHidden() && (r.failure == FailureZone || r.whileUpdating == FailureZone) {
@@ -70,8 +68,7 @@ func (c promiseHint) smallestChange(r repair) (string, bool) {
 	return told + text, true
 }
 
-// strongest returns the strongest promise that the members can keep as they are. With nothing down it tries each promise
-// itself, since the promise decides where the voters are.
+// strongest evaluates each goal separately if nothing is down, because the goal determines voter placement.
 func (c promiseHint) strongest(l Layout, anyDown int) Failure {
 	if anyDown > 0 {
 		return l.Strongest(anyDown)

@@ -22,7 +22,7 @@ func regionTolerantSizes(model Model, present int) []int {
 	for regions := min(present, maxSuggestedSize); regions <= maxSuggestedSize; regions++ {
 		for total := regions; total <= maxSuggestedSize; total++ {
 			if model == ModelQuorumGroup && total%2 == 0 {
-				continue // validation warns of an even group
+				continue // validation warns about an even number of voters
 			}
 			layout := Layout{Model: model, Voters: suggestedRangeVoters, Promise: FailureRegion}
 			sizes := make([]int, regions)
@@ -39,7 +39,7 @@ func regionTolerantSizes(model Model, present int) []int {
 	return nil
 }
 
-// describeLayout describes a result of regionTolerantSizes, with the settings that have to change along with it.
+// describeLayout describes a result of regionTolerantReplicaCounts, with the settings that must change with it.
 func (c promiseHint) describeLayout(sizes []int) string {
 	total, terms := 0, make([]string, len(sizes))
 	for i, size := range sizes {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestRegionTolerantSizes checks the suggested layouts, and that validation accepts each with whileUpdating: region.
+// Validation must accept each suggested layout with whileUpdating: region.
 func TestRegionTolerantSizes(t *testing.T) {
 	for _, tt := range []struct {
 		model   Model
@@ -36,7 +36,7 @@ func TestRegionTolerantSizes(t *testing.T) {
 	}
 }
 
-// TestHintNamesRegionTolerantLayout covers layouts that no small change can repair.
+// No small change can fix these layouts.
 func TestHintNamesRegionTolerantLayout(t *testing.T) {
 	for _, tt := range []struct {
 		model  Model

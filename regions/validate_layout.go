@@ -78,8 +78,8 @@ func (c layoutCheck) totalReplicas() {
 	}
 }
 
-// kubernetesClusters checks that no two clusters are the same namespace of the same Kubernetes cluster. It also reports two
-// that share a Kubernetes cluster: one failure takes both, although the promises count them as two.
+// kubernetesClusters rejects two clusters with the same context and namespace. It also reports two that share a context, because they
+// fail together although the survival goals count them separately.
 func (c layoutCheck) kubernetesClusters() {
 	type target struct{ context, namespace string }
 	seen, first := map[target]string{}, map[string]string{}
@@ -91,7 +91,7 @@ func (c layoutCheck) kubernetesClusters() {
 		}
 		key := target{cl.Context, cl.Namespace}
 		other, shared := first[cl.Context]
-		another := shared && other != cl.Name // a name that is given twice is reported elsewhere
+		another := shared && other != cl.Name // a duplicate name is reported elsewhere
 		switch same, twice := seen[key]; {
 		case twice && same != cl.Name:
 			c.errorf(path+".context", codeDuplicateTarget, "give each cluster its own context or its own namespace",

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// nameServerCheck checks what the name server inside the clusters needs, and the facts of the network that matter without it too.
+// nameServerCheck checks the in-cluster DNS server's settings, and the network fields that also apply without it.
 type nameServerCheck struct{ checker }
 
 func (c nameServerCheck) check() {
@@ -54,7 +54,7 @@ func (c nameServerCheck) images(path string, in InClusterServe) {
 		c.errorf(at, codeInvalidPriorityClass, "use a name from kubectl get priorityclass",
 			"%q is not a valid PriorityClass name", shorten(in.PriorityClassName))
 	}
-	// A Service's name is a label (RFC 1035), and the name server's Service has a longer name than the deployment.
+	// A Service name is an RFC 1035 label, and the DNS server's is longer than the deployment's name.
 	if name := NameServerName(c.t.Metadata.Name); len(name) > validation.DNS1035LabelMaxLength {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters",
 			validation.DNS1035LabelMaxLength-len(NameServerName(""))), "the DNS server's Service would be named %s, which has %d "+
@@ -63,7 +63,7 @@ func (c nameServerCheck) images(path string, in InClusterServe) {
 	c.eachCluster(func(cl Cluster, _ Region, path string) { c.addresses(path, cl) })
 }
 
-// addresses checks what a cluster says about its own name server.
+// addresses checks the dnsServers and podCIDRs that a cluster's DNS server requires.
 func (c nameServerCheck) addresses(path string, cl Cluster) {
 	if len(cl.DNSServers) == 0 {
 		c.errorf(path+".dnsServers", codeMissingDNSServer, "set dnsServers to a free address at the low end of the cluster's Service "+
@@ -78,7 +78,7 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 	for i, server := range cl.DNSServers {
 		addr, err := netip.ParseAddr(server)
 		if err != nil {
-			continue // reported for dnsServers
+			continue // reported by validateDNSServerIPs
 		}
 		four := addr.Unmap().Is4()
 		if other := families[four]; other != "" {
@@ -90,7 +90,7 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 	}
 }
 
-// podCIDRs checks the ranges of all clusters' pods. A flat network routes each of them to one place.
+// podCIDRs checks the pod CIDR ranges of all clusters, which must not overlap in a flat network.
 func (c nameServerCheck) podCIDRs() {
 	type placed struct {
 		prefix  netip.Prefix
@@ -123,8 +123,8 @@ func (c nameServerCheck) podCIDRs() {
 	})
 }
 
-// resolversOutside checks that no address of the name server is in the range of its cluster's pods: a ClusterIP never is, and a
-// pod that got the address would answer instead of the name server.
+// resolversOutside rejects a dnsServers address in the pod CIDR range: it cannot be a ClusterIP, and a pod with that IP would receive the
+// queries.
 func (c nameServerCheck) resolversOutside(path string, cl Cluster, pods netip.Prefix) {
 	for i, server := range cl.DNSServers {
 		if addr, err := netip.ParseAddr(server); err == nil && pods.Contains(addr.Unmap()) {
@@ -135,8 +135,7 @@ func (c nameServerCheck) resolversOutside(path string, cl Cluster, pods netip.Pr
 	}
 }
 
-// apiServer checks the URL of an API server. Credentials belong in the kubeconfig, and the other clusters need TLS to know
-// which server answers.
+// apiServer requires a bare https URL. Credentials belong in the kubeconfig, and other clusters need TLS to authenticate the server.
 func (c nameServerCheck) apiServer(path, value string) {
 	u, err := url.Parse(value)
 	bare := err == nil && u.Scheme == "https" && u.Hostname() != "" && u.User == nil &&
@@ -147,7 +146,7 @@ func (c nameServerCheck) apiServer(path, value string) {
 	}
 }
 
-// cidrHint proposes the range that was probably meant.
+// cidrHint suggests the range that was probably meant.
 func cidrHint(prefix netip.Prefix) string {
 	if prefix.IsValid() && !prefix.Addr().Is4In6() {
 		return "use " + prefix.Masked().String()

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// maxStatefulSetName leaves room for the suffix that the controller adds in the label controller-revision-hash
+	// maxStatefulSetName leaves space for the suffix that the controller adds in the label controller-revision-hash
 	// (kubernetes/kubernetes#64023).
 	maxStatefulSetName = 52
-	maxDNSName         = 253 // RFC 1035 §3.1, as text without the final dot
-	// maxServicePrefix is the length of _<port>._tcp. before the name of a region, where clients find out a port (RFC 2782).
-	// The name of a port has at most 15 characters (RFC 6335 §5.1).
+	maxDNSName         = 253 // RFC 1035 §3.1, as text without the trailing dot
+	// maxServicePrefix is the length of _<port>._tcp. in a region's SRV name (RFC 2782). A port name has at most 15 characters (RFC 6335
+	// §5.1).
 	maxServicePrefix = len("_._tcp.") + 15
 )
 
@@ -57,8 +57,7 @@ func (c nameCheck) deployment() {
 	c.namespace("spec.namespace", c.t.Spec.Namespace, c.written("spec.namespace"))
 }
 
-// zone checks the length of the mailbox name in the zone's SOA record. It is longer than the names of the seeds, and without it
-// the server can neither say that a name does not exist nor transfer the zone.
+// zone checks the SOA mailbox name, which is longer than the seed DNS names. Negative answers and zone transfers need the SOA record.
 func (c nameCheck) zone() {
 	if name := "hostmaster." + c.t.Spec.DNS.Zone; len(name) > maxDNSName {
 		c.errorf("spec.dns.zone", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxDNSName-len(name)+len(c.t.Spec.DNS.Zone)),
@@ -109,8 +108,8 @@ func (c nameCheck) clusters() {
 	})
 }
 
-// zoneLabel checks a name that becomes a label directly in the DNS zone, next to quorate's own: join-0 for the seeds, ns for
-// name servers, _<port>._tcp for SRV.
+// zoneLabel checks a name that becomes a label directly under the DNS zone, next to quorate's own: join-0 for seeds, ns for DNS servers,
+// and _<port>._tcp for SRV records.
 func (c nameCheck) zoneLabel(path, value, kind string) {
 	if value == "" {
 		c.errorf(path, codeMissingName, "set the field \"name\"", "the %s has no name", kind)
@@ -126,7 +125,7 @@ func (c nameCheck) zoneLabel(path, value, kind string) {
 	c.label(path, value, codeInvalidName)
 }
 
-// pools checks the names of a cluster's StatefulSets and the longest name of a replica.
+// pools checks a cluster's StatefulSet names and its longest replica DNS name.
 func (c nameCheck) pools(cl Cluster, _ Region, path string) {
 	for _, name := range slices.Sorted(maps.Keys(cl.Pools)) {
 		at := field(path+".pools", name)

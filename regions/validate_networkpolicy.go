@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// policyCheck checks who may connect to the replicas.
 type policyCheck struct{ checker }
 
 func (c policyCheck) check() {

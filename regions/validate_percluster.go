@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// clusterWorkloadCheck checks the settings in which a cluster may differ from all others: image, storage, resources.
+// clusterWorkloadCheck checks the per-cluster image, storage and resources.
 type clusterWorkloadCheck struct{ workloadCheck }
 
 func (c clusterWorkloadCheck) check() {
@@ -27,7 +27,7 @@ func (c clusterWorkloadCheck) check() {
 	})
 }
 
-// ownManifests refuses settings that the user's own manifests contain: nothing would use them here.
+// ownManifests rejects settings that the user's own manifests define, because they would be ignored.
 func (c clusterWorkloadCheck) ownManifests(path string) {
 	for _, name := range []string{".storage", ".resources"} {
 		if c.written(path + name) {
@@ -50,21 +50,20 @@ func (c clusterWorkloadCheck) ownStorage(path string, cl Cluster) {
 	}
 }
 
-// someClusterHasClass reports whether a cluster names a StorageClass of its own.
 func (c workloadCheck) someClusterHasClass() bool {
 	some := false
 	c.eachCluster(func(cl Cluster, _ Region, _ string) { some = some || cl.Storage.ClassName != "" })
 	return some
 }
 
-// mergedResources finds a cluster's own request that is above the limit for all clusters, or the other way round.
+// mergedResources reports a request above its limit when one is set for the cluster and the other in spec.resources.
 func (c clusterWorkloadCheck) mergedResources(path string, cl Cluster) {
 	merged := c.t.ResourcesOf(cl)
 	for _, name := range slices.Sorted(maps.Keys(merged.Requests)) {
 		_, requested := cl.Resources.Requests[name]
 		_, limited := cl.Resources.Limits[name]
 		if requested == limited {
-			continue // both were written in the same place and checked there
+			continue // both are set in the same place, and were checked there
 		}
 		request, err := resource.ParseQuantity(merged.Requests[name])
 		limit, limitErr := resource.ParseQuantity(merged.Limits[name])

@@ -6,7 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// zoneSetCheck checks what StatefulSets for single zones need: zones whose names can be part of other names.
+// zoneSetCheck checks the requirements of locality.zone statefulSetPerZone.
 type zoneSetCheck struct{ checker }
 
 func (c zoneSetCheck) check() {
@@ -37,7 +37,7 @@ func (c zoneSetCheck) check() {
 
 func (c zoneSetCheck) setName(path, zone string) {
 	if zone == "" || len(validation.IsValidLabelValue(zone)) > 0 {
-		return // reported as a missing zone
+		return // already reported as an invalid zone
 	}
 	name := c.t.zonePool(zone)
 	switch {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// profileCheck checks the choice of a profile, and the fields that only some profiles have.
+// profileCheck checks spec.profile, and the fields that only some profiles support.
 type profileCheck struct{ checker }
 
 func (c profileCheck) check() {
@@ -44,8 +44,8 @@ func (c profileCheck) check() {
 	c.podSecurity()
 }
 
-// podSecurity refuses the setting with manifests of the user's own, which themselves say as which user their pods run. Only on
-// OpenShift is it still needed, for the name server's pods.
+// podSecurity rejects the field with spec.base, whose manifests define the securityContext. The exception is OpenShift, where the DNS
+// server pods still need it.
 func (c profileCheck) podSecurity() {
 	const path = "spec.podSecurity"
 	s := c.t.Spec
@@ -57,7 +57,7 @@ func (c profileCheck) podSecurity() {
 	}
 }
 
-// builtInManifests checks a profile that has its own manifests.
+// builtInManifests checks a topology that uses the profile's manifests.
 func (c profileCheck) builtInManifests() {
 	s := c.t.Spec
 	if s.Base != "" {
@@ -92,8 +92,7 @@ func (c profileCheck) userManifests() {
 	}
 }
 
-// basePath allows directories above the topology file's, since kustomize users arrange them that way, but nothing that depends
-// on the machine or the network.
+// basePath allows parent directories, which are common with kustomize, but nothing that depends on the machine or the network.
 func (c profileCheck) basePath() {
 	base := c.t.Spec.Base
 	hint := "use a path relative to the topology file, such as ./base"
@@ -108,8 +107,8 @@ func (c profileCheck) basePath() {
 	}
 }
 
-// profileOverBase checks a profile whose manifests are replaced by the user's own base. What the profile knows about the
-// database stays, including its commands, which connect with certificates or without.
+// profileOverBase checks a database profile whose manifests are replaced by spec.base. The profile's commands still apply, and need to
+// know whether to use TLS.
 func (c profileCheck) profileOverBase() {
 	s := c.t.Spec
 	c.basePath()
@@ -126,7 +125,6 @@ func (c profileCheck) profileOverBase() {
 	}
 }
 
-// advertisedNames checks the names by which the replicas know one another.
 func (c profileCheck) advertisedNames() {
 	const path = "spec.advertised"
 	s := c.t.Spec

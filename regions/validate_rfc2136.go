@@ -68,7 +68,7 @@ func (c updateCheck) zone(path, zone string) {
 	}
 }
 
-// oneWriterEach refuses a second publisher for the same server: the two would do no harm, but do everything twice.
+// oneWriterEach rejects a second publisher for the same server, which would repeat every update.
 func (c updateCheck) oneWriterEach(path string, p RFC2136Publisher) {
 	for i, other := range c.t.Spec.DNS.Publish {
 		at := item("spec.dns.publish", i) + ".rfc2136"
@@ -82,7 +82,7 @@ func (c updateCheck) oneWriterEach(path string, p RFC2136Publisher) {
 	}
 }
 
-// key checks where a TSIG key comes from. The secret itself cannot be checked here.
+// key checks a key's name and source. The secret itself is not available here.
 func (c updateCheck) key(path, prefix, name, file, env string) {
 	at := path + "." + prefix
 	if name == "" {
@@ -134,7 +134,7 @@ func keyAlgorithms() []string {
 
 func transferModes() []string { return []string{transferAXFR, transferQuery} }
 
-// Updated returns the primaries that get the zone's records by DNS UPDATE, in the order of the file.
+// Updated returns the publishers that use DNS UPDATE, in file order.
 func (t *Topology) Updated() []RFC2136Publisher {
 	var out []RFC2136Publisher
 	for _, p := range t.Spec.DNS.Publish {
@@ -145,8 +145,8 @@ func (t *Topology) Updated() []RFC2136Publisher {
 	return out
 }
 
-// NameServers returns the permanent name servers outside the clusters that are asked for the replicas' names (host:port): those
-// that the topology lists, or else the primaries that it has updated.
+// NameServers returns the permanent DNS servers outside the clusters (host:port) that must resolve the replicas' names:
+// spec.dns.authorities, or else the RFC 2136 primaries.
 func (t *Topology) NameServers() []string {
 	if len(t.Spec.DNS.Authorities) > 0 {
 		return slices.Clone(t.Spec.DNS.Authorities)
@@ -164,12 +164,11 @@ func isZone(zone string) bool {
 	return len(validation.IsDNS1123Subdomain(zone)) == 0 && !longLabel(zone) && !looksLikeIPv4(zone)
 }
 
-// isReverseZone reports whether a zone contains the names of addresses: it is below in-addr.arpa (RFC 1035 §3.5) or ip6.arpa
-// (RFC 3596 §2.5).
+// isReverseZone reports whether a DNS zone is under in-addr.arpa (RFC 1035 §3.5) or ip6.arpa (RFC 3596 §2.5).
 func isReverseZone(zone string) bool { return regexp.MustCompile(patternReverse).MatchString(zone) }
 
-// isClassless reports whether a zone is for a part of a /24. The names of its addresses are aliases into it, which the owner of
-// the /24 chooses freely (RFC 2317 §4), so a PTR record under an address's own name has no place there.
+// isClassless reports whether a DNS zone covers part of a /24. The owner of the /24 chooses the CNAMEs into it freely (RFC 2317 §4), so
+// quorate cannot derive the PTR names.
 func isClassless(zone string) bool {
 	part, ok := strings.CutSuffix(zone, ".in-addr.arpa")
 	return ok && strings.ContainsAny(part, "-/")

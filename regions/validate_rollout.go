@@ -5,7 +5,6 @@ import (
 	"time"
 )
 
-// rolloutCheck checks the order and the pace of a run.
 type rolloutCheck struct{ checker }
 
 func (c rolloutCheck) check() {
@@ -43,7 +42,6 @@ func (c rolloutCheck) check() {
 	c.backup(r)
 }
 
-// window checks one entry of rollout.windows.
 func (c rolloutCheck) window(at string, w Window) {
 	for i, day := range w.Days {
 		c.oneOf(item(at+".days", i), day, weekdays())
@@ -68,7 +66,6 @@ func (c rolloutCheck) window(at string, w Window) {
 	}
 }
 
-// backup checks what rollout.requireBackup needs.
 func (c rolloutCheck) backup(r Rollout) {
 	const command = "spec.rollout.backupCommand"
 	if c.written(command) && (len(r.BackupCommand) == 0 || r.BackupCommand[0] == "") {
@@ -95,8 +92,7 @@ func (c rolloutCheck) finalizeAfter(after string) {
 	}
 }
 
-// replicas returns the declared replicas. It returns none if their numbers are wrong: a million of them by a typing error
-// should not be listed.
+// replicas returns nil if a replica count is invalid, so that a typo cannot allocate millions of replicas.
 func (c rolloutCheck) replicas() []Replica {
 	if c.has(codeInvalidReplicas, codeTooManyReplicas) {
 		return nil
@@ -104,7 +100,7 @@ func (c rolloutCheck) replicas() []Replica {
 	return c.t.Replicas()
 }
 
-// order checks that rollout.order names each region once.
+// order checks that rollout.order lists each region exactly once.
 func (c rolloutCheck) order(order []string) {
 	var known []string
 	for _, r := range c.t.Spec.Regions {
@@ -132,7 +128,6 @@ func (c rolloutCheck) order(order []string) {
 	}
 }
 
-// approve checks that rollout.approve names regions of the topology.
 func (c rolloutCheck) approve(regions []string) {
 	var known []string
 	for _, r := range c.t.Spec.Regions {

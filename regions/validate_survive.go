@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// survivalCheck checks the promises against the declared layout, and computes those that are not written.
+// survivalCheck checks the survival goals against the declared layout, and defaults those that are not set.
 type survivalCheck struct{ checker }
 
 func (c survivalCheck) check() {
@@ -33,11 +33,11 @@ func (c survivalCheck) check() {
 	}
 }
 
-// model decides how failures are survived: in the profile's own way, or for generic as the author says.
+// model uses the profile's model, or the topology's for profile generic.
 func (c survivalCheck) model() {
 	s := &c.t.Spec.Survive
 	switch own := Model(c.t.database().Model); own {
-	case "": // there is no such profile
+	case "": // unknown profile
 	case ModelNone:
 		if s.Model == "" {
 			s.Model = ModelNone
@@ -51,7 +51,6 @@ func (c survivalCheck) model() {
 	}
 }
 
-// noModel refuses promises that have no model.
 func (c survivalCheck) noModel() {
 	s := &c.t.Spec.Survive
 	before := len(c.items)
@@ -74,8 +73,8 @@ func (c survivalCheck) noModel() {
 	}
 }
 
-// layoutIsValid reports whether the layout and the promise are good enough to compute with. Other errors in them were already
-// reported, and a second problem from the same cause would mislead.
+// layoutIsValid reports whether fault tolerance can be computed. Otherwise the cause is already reported, and a second problem would
+// mislead.
 func (c survivalCheck) layoutIsValid() bool {
 	return !c.has(codeNoRegions, codeNoClusters, codeNoReplicas, codeMissingReplicas, codeInvalidReplicas, codeReplicasAndPools,
 		codeZonesRequired, codeTooManyReplicas, codeDuplicateRegion, codeDuplicateCluster, codeZoneInTwoRegions, codeDuplicateZone,
@@ -88,7 +87,6 @@ func (c survivalCheck) layoutIsValid() bool {
 		!c.brokenUnder("spec.locality") && !c.brokenUnder("metadata.name")
 }
 
-// voters checks the size of the quorum against the number of members.
 func (c survivalCheck) voters(total int) bool {
 	s := c.t.Spec.Survive
 	path := "spec.survive.voters"
@@ -112,7 +110,7 @@ func (c survivalCheck) voters(total int) bool {
 	return true
 }
 
-// atRest refuses a layout that cannot keep survive.failure.
+// atRest rejects a layout that does not meet survive.failure.
 func (c survivalCheck) atRest() {
 	s := c.t.Spec.Survive
 	layout := DeclaredLayout(c.t)
@@ -125,8 +123,8 @@ func (c survivalCheck) atRest() {
 	}
 }
 
-// undeclaredZones warns of clusters without zones, since their whole region counts as one zone. A region's only replica is in
-// one zone anyway.
+// undeclaredZones warns about clusters without availability zones, because their whole region counts as one zone. A region with one
+// replica is exempt.
 func (c survivalCheck) undeclaredZones() {
 	members := map[string]int{}
 	for _, r := range c.t.Replicas() {
@@ -141,7 +139,7 @@ func (c survivalCheck) undeclaredZones() {
 	})
 }
 
-// whileUpdating checks survive.whileUpdating with maxUnavailable replicas down. If it is not written, it is computed.
+// whileUpdating checks survive.whileUpdating with maxUnavailable replicas down, or defaults it if it is not set.
 func (c survivalCheck) whileUpdating() {
 	s := &c.t.Spec.Survive
 	down := c.t.Spec.Rollout.MaxUnavailable
@@ -164,8 +162,8 @@ func (c survivalCheck) whileUpdating() {
 	}
 }
 
-// updatesStop reports that maxUnavailable alone costs the quorum. If a lower value would not help, the deployment can still be
-// installed, so that is only a warning.
+// updatesStop reports that maxUnavailable alone breaks quorum. If no lower value would help, it only warns, because the deployment can
+// still be installed.
 func (c survivalCheck) updatesStop(l Layout, down int) {
 	for fewer := down - 1; fewer >= 1; fewer-- {
 		if l.WorstExposure(fewer).Available() {
@@ -178,8 +176,7 @@ func (c survivalCheck) updatesStop(l Layout, down int) {
 		"the database loses quorum when one replica is down, so every update will be refused")
 }
 
-// computePromise fills in survive.failure, if it is not written, with the strongest failure that the declared layout survives,
-// and chooses survive.voters to match.
+// computePromise defaults survive.failure to the largest failure that the declared layout tolerates, and survive.voters to match.
 func (c survivalCheck) computePromise(total int) {
 	s := &c.t.Spec.Survive
 	voters := func(f Failure) int {
@@ -207,8 +204,7 @@ func (c survivalCheck) computePromise(total int) {
 		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, counted(s.Voters, "voter"))
 }
 
-// RepairFor returns the beginning of the hint that names the smallest change by which a layout could promise to survive a failure.
+// RepairFor returns the start of the hint that names the smallest change for a survival goal.
 func RepairFor(want Failure) string { return "to tolerate the loss of one " + string(want) + ", " }
 
-// replicas returns a number of replicas in words.
 func replicas(n int) string { return counted(n, "replica") }

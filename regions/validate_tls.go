@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// security checks where the certificates come from, and what they are needed for.
 func (c checker) security() {
 	switch mode := c.t.Spec.TLS.Mode; {
 	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
@@ -25,7 +24,7 @@ func (c checker) security() {
 	ownTLSCheck{c}.services()
 }
 
-// certificatesNeeded allows optional certificates only for databases whose replicas with certificates can talk to those without.
+// certificatesNeeded allows optional certificates only if replicas with and without TLS can communicate.
 func (c checker) certificatesNeeded() {
 	const path = "spec.tls.certificates"
 	needed := c.t.Spec.TLS.Certificates
@@ -45,7 +44,6 @@ func (c checker) certificatesNeeded() {
 	}
 }
 
-// certificatesDirectory checks where the commands of a profile find certificates.
 func (c checker) certificatesDirectory() {
 	const path = "spec.tls.directory"
 	tls := c.t.Spec.TLS
@@ -61,7 +59,7 @@ func (c checker) certificatesDirectory() {
 	}
 }
 
-// ownTLSCheck checks what only a topology with a base says about certificates.
+// ownTLSCheck checks the TLS fields that apply only with spec.base.
 type ownTLSCheck struct{ checker }
 
 func (c ownTLSCheck) files() {
@@ -100,10 +98,10 @@ func (c ownTLSCheck) services() {
 	}
 }
 
-// PlainPath reports whether a topology may name a file or a directory of a container by this path.
+// PlainPath reports whether a path is absolute and needs no quoting, as a topology requires of paths in a container.
 func PlainPath(path string) bool { return directoryPattern.MatchString(path) }
 
-// issuer checks the issuer that cert-manager is to use.
+// issuer checks the fields that apply only with cert-manager.
 func (c checker) issuer() {
 	const issuer, also = "spec.tls.issuer", "spec.tls.alsoTrust"
 	tls := c.t.Spec.TLS
@@ -130,7 +128,6 @@ func (c checker) issuer() {
 	}
 }
 
-// authorities checks certificates of authorities that are written in the topology.
 func (c checker) authorities(path, text string) {
 	const hint = "provide PEM-encoded CA certificates"
 	switch trusted, err := ParseCertificates([]byte(text)); {

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// supported refuses an unknown value, and one that is known but not supported yet.
+// supported rejects a value that is unknown, or known but not supported yet.
 func (c checker) supported(path, value string, known []string, built ...string) {
 	switch {
 	case !slices.Contains(known, value):
@@ -23,14 +23,13 @@ func (c checker) supported(path, value string, known []string, built ...string) 
 	}
 }
 
-// oneOf refuses a value that is written but unknown.
+// oneOf rejects an unknown value, and allows an empty one.
 func (c checker) oneOf(path, value string, known []string) {
 	if value != "" && !slices.Contains(known, value) {
 		c.errorf(path, codeUnknownValue, suggest(value, known), "%s cannot be %q", path, shorten(value))
 	}
 }
 
-// label checks an RFC 1123 DNS label.
 func (c checker) label(path, value, code string) bool {
 	if len(validation.IsDNS1123Label(value)) == 0 {
 		return true
@@ -40,7 +39,6 @@ func (c checker) label(path, value, code string) bool {
 	return false
 }
 
-// duration checks a Go duration that must not be shorter than least.
 func (c checker) duration(path, value string, least time.Duration) {
 	d, err := time.ParseDuration(value)
 	switch {
@@ -51,7 +49,7 @@ func (c checker) duration(path, value string, least time.Duration) {
 	}
 }
 
-// image checks a reference to an image, and warns if it does not say which version runs.
+// image checks an image reference, and warns if it is not pinned to a version.
 func (c checker) image(path, image string) {
 	ref, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
@@ -75,7 +73,7 @@ func (c checker) image(path, image string) {
 	}
 }
 
-// address checks host:port; the host is an IP address or a DNS name.
+// address accepts an IP address or a DNS name as the host.
 func (c checker) address(path, value string) {
 	host, port, err := net.SplitHostPort(value)
 	number, portErr := strconv.ParseUint(port, 10, 16)
@@ -87,7 +85,7 @@ func (c checker) address(path, value string) {
 	}
 }
 
-// namespace checks a namespace where it is written; an inherited one was checked where it came from.
+// namespace skips an inherited namespace, which was checked at its source.
 func (c checker) namespace(path, value string, own bool) {
 	if !own {
 		return

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// workloadCheck checks what runs: image, container, storage, resources.
+// workloadCheck checks the image, container, storage and resources.
 type workloadCheck struct{ checker }
 
 func (c workloadCheck) check() {
@@ -42,7 +42,7 @@ func (c workloadCheck) storage() {
 		c.quantity("spec.storage.size", s.Size)
 	}
 	switch {
-	case s.ClassName == "" && c.someClusterHasClass(): // clusterWorkloadCheck reports the clusters without one
+	case s.ClassName == "" && c.someClusterHasClass(): // clusterOverrideValidator reports the clusters without one
 	case s.ClassName == "":
 		c.errorf("spec.storage.className", codeMissingStorageClass, "use a StorageClass that exists in every cluster, or set storage: "+
 			"{className: …} for each cluster",
@@ -59,7 +59,6 @@ func (c workloadCheck) storageClass(path, name string) {
 	}
 }
 
-// requests warns about a database for which nodes reserve nothing.
 func (c workloadCheck) requests() {
 	for _, name := range []string{"cpu", "memory"} {
 		if _, ok := c.t.Spec.Resources.Requests[name]; !ok {
@@ -93,7 +92,7 @@ func (c workloadCheck) resourcesAt(at string, r Resources) {
 	}
 }
 
-// resourceNames checks the names of the requested resources: Kubernetes' own, or those with somebody's domain.
+// resourceNames accepts Kubernetes' built-in resources and extended resources.
 func (c workloadCheck) resourceNames(path string, resources map[string]string) {
 	own := []string{"cpu", "memory", "ephemeral-storage"}
 	for _, name := range slices.Sorted(maps.Keys(resources)) {
@@ -105,7 +104,6 @@ func (c workloadCheck) resourceNames(path string, resources map[string]string) {
 	}
 }
 
-// quantity checks a Kubernetes quantity above zero.
 func (c workloadCheck) quantity(path, value string) (resource.Quantity, bool) {
 	q, err := resource.ParseQuantity(value)
 	if err != nil || q.Sign() <= 0 {

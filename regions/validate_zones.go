@@ -6,7 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// zoneCheck checks the zones of each cluster. A zone belongs to its region: some clouds have a zone 1 in every region.
+// zoneCheck checks each cluster's availability zones. Zone names are scoped to their region: some clouds have a zone 1 in every region.
 type zoneCheck struct{ checker }
 
 func (c zoneCheck) check() {
@@ -35,8 +35,8 @@ func (c zoneCheck) check() {
 	})
 }
 
-// ownRegion refuses a zone that another region lists too, if the zone is named after that one, as most clouds do. There is no
-// such zone in this region, but the promises would count on it.
+// ownRegion rejects a zone that another region also lists and is named after, as in most clouds. The zone cannot exist in this region,
+// but the survival goals would rely on it.
 func (c zoneCheck) ownRegion(path, zone, region string, listedIn []string) {
 	for _, other := range listedIn {
 		if other != region && other != "" && strings.HasPrefix(zone, other) && !strings.HasPrefix(zone, region) {

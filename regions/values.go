@@ -1,8 +1,8 @@
 package regions
 
-// The values that a topology's fields can have, and those that are supported.
+// Values of topology fields.
 const (
-	profileGeneric = "generic" // for any database: the user brings the manifests
+	profileGeneric = "generic" // for any database, with the user's own manifests
 
 	networkFlat    = "flat"
 	tlsDisabled    = "disabled"

@@ -1,4 +1,4 @@
 package regions
 
-// VolumeUse is how full the file system of a volume is, in bytes.
+// VolumeUse is the usage of a volume's file system, in bytes.
 type VolumeUse struct{ Capacity, Available int64 }

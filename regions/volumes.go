@@ -14,10 +14,10 @@ import (
 type VolumeTemplate struct {
 	Name  string
 	Size  string // a Kubernetes quantity
-	Class string // empty: the cluster's default
+	Class string // empty for the cluster's default StorageClass
 }
 
-// VolumesOf returns the volume templates of a StatefulSet, in their order.
+// VolumesOf returns a StatefulSet's volumeClaimTemplates, in order.
 func VolumesOf(set map[string]any) []VolumeTemplate {
 	var out []VolumeTemplate
 	templates, _ := inner(set, "spec")["volumeClaimTemplates"].([]any)
@@ -30,15 +30,15 @@ func VolumesOf(set map[string]any) []VolumeTemplate {
 	return out
 }
 
-// SameVolumes reports whether two lists have the same templates, however their sizes are written.
+// SameVolumes reports whether two lists are equal, comparing sizes by value.
 func SameVolumes(a, b []VolumeTemplate) bool { return slices.EqualFunc(a, b, VolumeTemplate.same) }
 
 func (v VolumeTemplate) same(other VolumeTemplate) bool {
 	return v.Name == other.Name && v.Class == other.Class && Bytes(v.Size) == Bytes(other.Size)
 }
 
-// WithVolumes returns a StatefulSet whose volume templates have the size and the class of those with the same name. The given object
-// stays as it is.
+// WithVolumes returns a StatefulSet whose volumeClaimTemplates have the size and class of the same-named entries of volumes. It does not
+// modify its input.
 func WithVolumes(set map[string]any, volumes []VolumeTemplate) map[string]any {
 	out := set
 	for i, own := range VolumesOf(set) {
@@ -66,7 +66,7 @@ func inner(object map[string]any, path ...string) map[string]any {
 	return object
 }
 
-// withField returns a copy of the object with one other field; the empty text removes it.
+// withField returns a copy of the object with one field set. An empty string deletes the field.
 func withField(object map[string]any, value any, path ...string) map[string]any {
 	out := map[string]any{}
 	maps.Copy(out, object)
@@ -81,7 +81,7 @@ func withField(object map[string]any, value any, path ...string) map[string]any 
 	return out
 }
 
-// quantityText returns a quantity of an object as text: YAML allows a plain number of bytes too.
+// quantityText returns a quantity as a string; YAML also allows a plain number of bytes.
 func quantityText(value any) string {
 	switch v := value.(type) {
 	case string:
@@ -99,7 +99,7 @@ func quantityText(value any) string {
 	return ""
 }
 
-// Bytes returns a Kubernetes quantity in bytes; 0 if it is none.
+// Bytes returns a Kubernetes quantity in bytes, or 0 if it is invalid.
 func Bytes(quantity string) int64 {
 	q, err := resource.ParseQuantity(quantity)
 	if err != nil {
@@ -108,7 +108,7 @@ func Bytes(quantity string) int64 {
 	return q.Value()
 }
 
-// SizeText returns bytes as a Kubernetes quantity, such as 200Gi.
+// SizeText formats bytes as a Kubernetes quantity, such as 200Gi.
 func SizeText(bytes int64) string {
 	if bytes%1024 != 0 || bytes%1e9 == 0 {
 		return resource.NewQuantity(bytes, resource.DecimalSI).String()
@@ -116,47 +116,47 @@ func SizeText(bytes int64) string {
 	return resource.NewQuantity(bytes, resource.BinarySI).String()
 }
 
-// ResizeStage says how far a volume has grown whose claim asks for more than it has.
+// ResizeStage is the progress of a PVC expansion.
 type ResizeStage string
 
-// The stages (KEP-284 and KEP-1790). The empty one: nobody has begun, or the driver is at work.
+// The stages (KEP-284 and KEP-1790). Empty means not started, or in progress in the driver.
 const (
-	// ResizeOnNode: the volume has grown, and the kubelet has yet to enlarge its file system. Some drivers do that only as they mount it.
+	// ResizeOnNode means that the volume is expanded, and the file system resize is pending. Some drivers resize only on mount.
 	ResizeOnNode ResizeStage = "on node"
-	// ResizeInUse: the driver enlarges no volume that is attached to a node.
+	// ResizeInUse means that the driver cannot expand an attached volume.
 	ResizeInUse ResizeStage = "in use"
-	// ResizeFailed: the driver has answered with an error, and is asked again.
+	// ResizeFailed means that the driver returned an error, and will be retried.
 	ResizeFailed ResizeStage = "failed"
-	// ResizeInfeasible: the driver has said that this very size cannot be had.
+	// ResizeInfeasible means that the driver rejected this size permanently.
 	ResizeInfeasible ResizeStage = "infeasible"
 )
 
-// Resize is what a cluster says about a volume that is smaller than its claim asks for.
+// Resize is the status of a PVC whose capacity is below its request.
 type Resize struct {
 	Stage  ResizeStage
-	Since  time.Time // when that stage began; zero: not known
-	Answer string    // the driver's own words
+	Since  time.Time // when the stage began; zero if unknown
+	Answer string    // the driver's message
 }
 
-// Fit says how a volume differs from a template.
+// Fit is how a PVC differs from its template.
 type Fit string
 
-// The ways in which it differs. The empty one: not at all, or its claim has no volume yet.
+// The kinds of mismatch. Empty means that the PVC matches, or is not bound yet.
 const (
 	TooSmall   Fit = "smaller"
 	TooLarge   Fit = "larger"
 	OtherClass Fit = "other class"
 )
 
-// Volume is the claim of a replica beside the template that it should follow.
+// Volume is a replica's PVC together with its desired template.
 type Volume struct {
 	Replica ReplicaID
 	Claim   ClaimState
 	Want    VolumeTemplate
 }
 
-// Fit compares the two. A volume that is larger only because its driver rounds up fits, and so does one that could not grow beyond the
-// template.
+// Fit compares the PVC with its template. A capacity that the driver rounded up is no mismatch, and neither is a larger request that
+// could not be fulfilled.
 func (v Volume) Fit() Fit {
 	want, asked, has := Bytes(v.Want.Size), Bytes(v.Claim.Size), Bytes(v.Claim.Capacity)
 	switch {
@@ -172,13 +172,13 @@ func (v Volume) Fit() Fit {
 	return ""
 }
 
-// Asked reports whether the claim asks for the size of the template already.
+// Asked reports whether the PVC already requests the template's size.
 func (v Volume) Asked() bool { return Bytes(v.Claim.Size) == Bytes(v.Want.Size) }
 
-// String names the claim with its cluster, such as use1/datadir-bank-2.
+// String returns the cluster and PVC name, such as use1/datadir-bank-2.
 func (v Volume) String() string { return v.Replica.Cluster + "/" + InLine(v.Claim.Name) }
 
-// VolumesIn returns the volumes of a pool's first replicas, by ordinal. Claims that are being deleted are left out.
+// VolumesIn returns the PVCs of a pool's first replicas, by ordinal, without terminating ones.
 func VolumesIn(state ClusterState, pool string, replicas int, wanted []VolumeTemplate) []Volume {
 	var out []Volume
 	for ordinal := range replicas {
@@ -193,17 +193,17 @@ func VolumesIn(state ClusterState, pool string, replicas int, wanted []VolumeTem
 	return out
 }
 
-// StorageOffer is what a cluster says before its volumes change.
+// StorageOffer is the result of checking a cluster before its volumes are changed.
 type StorageOffer struct {
-	// Refused has the API server's answer for each claim that may not grow, by its name. It comes from a dry run, so the class, limit
-	// ranges and admission policies have had their say.
+	// Refused has the API server's error for each PVC that cannot be expanded, by name. It comes from a dry run, so it covers the
+	// StorageClass, LimitRanges and admission policies.
 	Refused map[string]string
-	// Denied: these credentials may not change claims, so there was no dry run.
+	// Denied is true if the credentials may not modify PVCs, so there was no dry run.
 	Denied bool
-	// Quotas are those of the namespace; none if they may not be read.
+	// Quotas are the namespace's ResourceQuotas; empty if reading them is forbidden.
 	Quotas []Quota
-	// Classes are the names of all StorageClasses; nil if they may not be read.
+	// Classes are the names of all StorageClasses; nil if reading them is forbidden.
 	Classes []string
-	// Problem says why the cluster could not be asked. If it is set, nothing else is.
+	// Problem is the error if the cluster could not be queried. Nothing else is set then.
 	Problem string
 }

@@ -6,16 +6,15 @@ import (
 	"strings"
 )
 
-// Votes are the clusters that vote on what is true (decision 28). What most of them say is true, and what most of them do not
-// say is not. If there is no majority for either, nobody knows: then nothing is done because of it, and a person has to say it
-// again.
+// Votes is the set of clusters whose state ConfigMaps vote on the recorded state (decision 28). A value is accepted or rejected by
+// majority. Without a majority either way it is uncertain: nothing acts on it, and the user must repeat the command.
 type Votes struct{ clusters []string }
 
-// fewRegions is the number of regions from which on each region has a vote. With fewer, each cluster has one.
+// fewRegions is the number of regions from which each region has one vote. With fewer, each cluster has one.
 const fewRegions = 3
 
-// VotesOf returns the clusters that have a vote by the topology. They are the same as for the lock, without those that people
-// gave up for a while.
+// VotesOf returns the topology's voting clusters, without those that the user has temporarily excluded. With three or more regions they
+// are the lock's voters.
 func VotesOf(t *Topology, without []string) Votes {
 	t = Staying(t)
 	clusters := Voters(t)
@@ -29,18 +28,18 @@ func VotesOf(t *Topology, without []string) Votes {
 	return Votes{slices.DeleteFunc(clusters, func(c string) bool { return slices.Contains(without, c) })}
 }
 
-// Most reports whether these clusters are the majority of those that have a vote.
+// Most reports whether these clusters are a majority of the voters.
 func (v Votes) Most(clusters []string) bool {
 	return majority(v.clusters, func(cluster string) bool { return slices.Contains(clusters, cluster) })
 }
 
-// count has the answer of each cluster to one question, as a word of any kind.
+// count is the result of one vote.
 type count struct {
-	by     map[string][]string // word → the clusters that say it, sorted
-	voters int                 // including those that did not answer
+	by     map[string][]string // sorted
+	voters int                 // including unreachable ones
 }
 
-// of asks the clusters that have a vote. A cluster that answers but has no record cannot say anything about the past.
+// of groups the voters by the value that get returns. A reachable cluster without a state ConfigMap is not counted as a voter.
 func (v Votes) of(states []ClusterState, say func(*Record) string) count {
 	out := count{by: map[string][]string{}, voters: len(v.clusters)}
 	for i := range states {
@@ -60,7 +59,6 @@ func (v Votes) of(states []ClusterState, say func(*Record) string) count {
 	return out
 }
 
-// most returns the word that most voters say; false if there is none.
 func (c count) most() (string, bool) {
 	for word, clusters := range c.by {
 		if 2*len(clusters) > c.voters {
@@ -70,7 +68,7 @@ func (c count) most() (string, bool) {
 	return "", false
 }
 
-// told says which clusters say a word, and which do not.
+// told describes which clusters recorded a value, and which did not.
 func (c count) told(word string) string {
 	var others []string
 	for other, clusters := range c.by {
@@ -86,8 +84,8 @@ func (c count) told(word string) string {
 	return text
 }
 
-// Hear returns the states with what people have said, as far as it counts: every record gets what most clusters say. For a
-// pause, one cluster is enough.
+// Hear returns the states with the majority's approvals and evacuations, and the effective pause, in every state ConfigMap. One cluster
+// is enough for a pause.
 func (v Votes) Hear(states []ClusterState) []ClusterState {
 	out := slices.Clone(states)
 	pause, approved, evacuations := v.pause(states), v.approved(states), v.evacuations(states)
@@ -98,7 +96,7 @@ func (v Votes) Hear(states []ClusterState) []ClusterState {
 	return out
 }
 
-// pause returns the pause that applies, or the word that ended the last one. Most clusters must have heard that it ended.
+// pause returns the active pause, or the last resume. A resume needs a majority.
 func (v Votes) pause(states []ClusterState) *Pause {
 	ends := map[string]*Pause{}
 	resumes := v.of(states, func(r *Record) string {
@@ -131,7 +129,7 @@ func (v Votes) pause(states []ClusterState) *Pause {
 	return on
 }
 
-// approved returns the regions in which most clusters let the same run go on.
+// approved returns the run that a majority has approved, by region.
 func (v Votes) approved(states []ClusterState) map[string]string {
 	var out map[string]string
 	for _, s := range states {
@@ -149,8 +147,8 @@ func (v Votes) approved(states []ClusterState) map[string]string {
 	return out
 }
 
-// evacuations returns those that most clusters know of. Those that are uncertain are included with a Doubt: they count too, so
-// that nothing is changed there.
+// evacuations returns each cluster's evacuation by majority. An uncertain one has Doubt set and counts as active, so that nothing is
+// changed in that cluster.
 func (v Votes) evacuations(states []ClusterState) map[string]Evacuation {
 	var out map[string]Evacuation
 	for _, s := range states {
@@ -182,7 +180,7 @@ func (v Votes) evacuation(cluster string, states []ClusterState) Evacuation {
 	return doubted(said, words, true)
 }
 
-// doubted returns the newest word that too few clusters say, with who says it.
+// doubted returns the newest evacuation that lacks a majority, with Doubt set.
 func doubted(said count, words map[string]Evacuation, on bool) Evacuation {
 	var newest Evacuation
 	word := ""

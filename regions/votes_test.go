@@ -8,7 +8,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// voters returns the states of clusters with these records, each with a vote.
+// voters returns one voting cluster for each state ConfigMap.
 func voters(records ...Record) (Votes, []ClusterState) {
 	var v Votes
 	var states []ClusterState
@@ -47,7 +47,7 @@ func TestHearPauses(t *testing.T) {
 		v, states := voters(test.records...)
 		heard := v.Hear(states)
 		assert.Equal(t, Paused(heard) != nil, test.paused, name)
-		assert.Assert(t, reflect.DeepEqual(v.Hear(heard), heard), name) // said once more, it stays
+		assert.Assert(t, reflect.DeepEqual(v.Hear(heard), heard), name) // idempotent
 	}
 }
 
@@ -77,7 +77,7 @@ func TestHearEvacuations(t *testing.T) {
 		return Record{Exists: true, Evacuations: map[string]Evacuation{"a": {On: on, By: run, At: at}}}
 	}
 	nothing := Record{Exists: true}
-	silent := Record{Exists: true, Drills: []DrillRecord{{}}} // left out below
+	silent := Record{Exists: true, Drills: []DrillRecord{{}}} // a marker: this cluster is dropped below
 	for name, test := range map[string]struct {
 		records []Record
 		away    bool
@@ -97,7 +97,7 @@ func TestHearEvacuations(t *testing.T) {
 			states = states[:2]
 		}
 		heard := v.Hear(states)
-		for range 2 { // said once more, it stays
+		for range 2 { // idempotent
 			e := heard[1].Record.Evacuations["a"]
 			assert.Equal(t, e.On, test.away, name)
 			assert.Equal(t, e.Doubt != "", test.doubt, "%s: %s", name, e.Doubt)

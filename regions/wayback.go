@@ -8,34 +8,32 @@ import (
 	"time"
 )
 
-// WayBack says where a rollback leads.
+// WayBack is the run and topology that a rollback restores.
 type WayBack struct {
-	To   KnownRun // an earlier run that succeeded, or the latest one, if that is a rollback
-	Text string   // of the topology that it worked towards
-	// Leaves is the digest of the StatefulSets that the rollback leaves behind. They must not run again by themselves.
+	To   KnownRun // an earlier successful run, or the latest run if that is a rollback
+	Text string   // the run's topology
+	// Leaves is the digest of the StatefulSets that the rollback reverts. They must not be re-applied automatically.
 	Leaves string
-	// Doubt says which clusters know of that run if too few do. Then a person has to confirm that it is the right one.
+	// Doubt describes which clusters recorded the run, if they are not a majority. The user must then confirm the target.
 	Doubt string
-	// Begun is true if this run continues one that was interrupted and had this way back on record.
+	// Begun is true if this run resumes an interrupted one that had recorded this target.
 	Begun bool
-	// Worked is true if a run that wanted the same StatefulSets has succeeded before, so that they are hardly the reason why
-	// the latest one failed.
+	// Worked is true if a run with the reverted StatefulSets has succeeded before, so they are unlikely to have caused the failure.
 	Worked bool
 }
 
 var errNoWayBack = errors.New("there is nothing to roll back to: no earlier successful run in the history used different StatefulSets " +
 	"or replica counts. To undo another kind of change, revert it in the topology file")
 
-// FindWayBack looks through the records for the run whose topology is to be restored: the named one, or the latest one that
-// succeeded with other StatefulSets or numbers of replicas than the last run wants. After a rollback it finds the same run again,
-// whether the rollback ended or not. So repeating the command after a lost connection does not go back twice.
+// FindWayBack returns the named run, or else the latest successful run whose StatefulSets or replica counts differ from the last run's.
+// After a rollback, finished or not, it returns the same target, so re-running the command does not roll back twice.
 func FindWayBack(states []ClusterState, run string, now time.Time) (WayBack, error) {
 	return everybody(states).WayBack(states, run, now)
 }
 
-// WayBack is FindWayBack with only those runs that most clusters know of. A run that is named may be an exception.
+// WayBack is like the function of the same name, but uses only runs that a majority recorded, apart from a named run.
 func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBack, error) {
-	runs, _ := v.Runs(states, now) // damaged records are left out
+	runs, _ := v.Runs(states, now) // corrupt entries are skipped
 	resized := sizesOnRecord(states, map[string]map[string]int{})
 	if unsure := unsureOf(runs); run == "" && unsure != nil {
 		way, same := eitherWay(runs, resized)
@@ -58,8 +56,8 @@ func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBac
 	return way.found(certain, states)
 }
 
-// onlyInDoubt returns the error for records without a certain way back. It names a run that would be one if more clusters knew of it, as
-// when the last run has added most of them.
+// onlyInDoubt names a run that would be the target if a majority had recorded it, as when the last run added most of the clusters.
+// Otherwise it returns errNoRollbackTarget.
 func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
 		if r.Doubt != "" && r.Topology != "" && r.worked() && r.Sets != last.Sets {
@@ -70,7 +68,7 @@ func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 	return errNoWayBack
 }
 
-// found returns the way back with the remaining fields filled in.
+// found fills in Worked and Text.
 func (w WayBack) found(runs []KnownRun, states []ClusterState) (WayBack, error) {
 	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Worked() && r.Sets == w.Leaves })
 	if w.Text = topologyText(states, w.To.Topology); w.Text == "" {
@@ -80,7 +78,7 @@ func (w WayBack) found(runs []KnownRun, states []ClusterState) (WayBack, error) 
 	return w, nil
 }
 
-// wayTo returns the way back to a named run, or to the latest one that succeeded.
+// wayTo selects the named run, or the last known good one.
 func wayTo(runs []KnownRun, run string, resized resizing) (way WayBack, err error) {
 	last := runs[0]
 	if last.Doubt != "" && len(runs) > 1 {
@@ -99,8 +97,7 @@ func wayTo(runs []KnownRun, run string, resized resizing) (way WayBack, err erro
 	return way, err
 }
 
-// unsureOf returns an error if nobody can tell what the latest run was, or which one succeeded. Then a person has to name the
-// run to go back to.
+// unsureOf returns an error if the latest run is uncertain. The user must then name the target.
 func unsureOf(runs []KnownRun) error {
 	known := slices.IndexFunc(runs, func(r KnownRun) bool { return r.Doubt == "" && r.Topology != "" })
 	for i, r := range runs {
@@ -112,8 +109,8 @@ func unsureOf(runs []KnownRun) error {
 	return nil
 }
 
-// eitherWay is for one run that too few clusters know of, such as a rollback that was killed as it began. It returns the way
-// back if that is the same whether the run happened or not.
+// eitherWay handles a single run without a majority, such as a rollback that was killed as it started. It reports whether the target is
+// the same with and without that run.
 func eitherWay(runs []KnownRun, resized resizing) (way WayBack, same bool) {
 	believed := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.Topology == "" || r.Denied })
 	certain := slices.DeleteFunc(slices.Clone(believed), func(r KnownRun) bool { return r.Doubt != "" })
@@ -128,8 +125,8 @@ func eitherWay(runs []KnownRun, resized resizing) (way WayBack, same bool) {
 	return way, err == nil && errWas == nil && was.Leaves == way.Leaves && was.To.Topology == way.To.Topology
 }
 
-// WayFrom returns where a run that wants the StatefulSets with this digest goes back to by itself: the latest run that
-// succeeded with others. If a run that wanted the same was interrupted, its record names the way.
+// WayFrom returns the automatic rollback target of a run that applies the StatefulSets with this digest: the latest successful run with
+// different ones, or the target that an interrupted run with the same digest recorded.
 func (v Votes) WayFrom(states []ClusterState, sets string, now time.Time) (WayBack, error) {
 	runs := v.believed(states, now)
 	way, err := WayBack{Leaves: sets}, errNoWayBack
@@ -166,14 +163,14 @@ func named(runs []KnownRun, id string) (KnownRun, error) {
 	return runs[at], nil
 }
 
-// latestWell returns the latest run that worked with something else than the first one wants, and that no rollback has left since.
+// latestWell returns the latest successful run that differs from runs[0] and has not been rolled back since.
 func latestWell(runs []KnownRun, resized resizing) (KnownRun, error) {
 	last := runs[0]
 	if last.TakesBack != "" {
 		return last, nil
 	}
 	left := map[string]bool{}
-	var back *KnownRun // a rollback that changed only numbers of replicas, while the runs that it has taken back follow
+	var back *KnownRun // set while skipping the runs that a scale-only rollback reverted
 	for _, r := range runs {
 		if back != nil && r.Sets == back.Sets && resized(r, *back) {
 			continue
@@ -190,13 +187,12 @@ func latestWell(runs []KnownRun, resized resizing) (KnownRun, error) {
 	return KnownRun{}, errNoWayBack
 }
 
-// LatestTopology returns the topology of the latest run that succeeded and updated all replicas, or else of the latest run, as
-// far as topologies are still on record.
+// LatestTopology returns the stored topology of the latest run that succeeded and updated all replicas, or else of the latest run.
 func LatestTopology(states []ClusterState, now time.Time) (WayBack, bool) {
 	return everybody(states).LatestTopology(states, now)
 }
 
-// LatestTopology is the same with only those runs that most clusters know of.
+// LatestTopology is like the function of the same name, but uses only runs that a majority recorded.
 func (v Votes) LatestTopology(states []ClusterState, now time.Time) (WayBack, bool) {
 	var latest WayBack
 	for _, r := range v.believed(states, now) {
@@ -211,9 +207,9 @@ func (v Votes) LatestTopology(states []ClusterState, now time.Time) (WayBack, bo
 	return latest, latest.Text != ""
 }
 
-// TopologyOf returns the text of the topology that a run worked towards; empty if the clusters do not have it.
+// TopologyOf returns the text of a run's topology, or "" if it is not stored.
 func TopologyOf(states []ClusterState, run string, now time.Time) string {
-	runs, _ := KnownRuns(states, now) // damaged records are left out
+	runs, _ := KnownRuns(states, now) // corrupt entries are skipped
 	if at := slices.IndexFunc(runs, func(r KnownRun) bool { return r.ID == run }); at >= 0 {
 		return topologyText(states, runs[at].Topology)
 	}
@@ -229,13 +225,13 @@ func topologyText(states []ClusterState, id string) string {
 	return cleanedText(states, id)
 }
 
-// TakenBack returns the rollback that left the StatefulSets with this digest, if nobody has run them again since; nil if there is none.
+// TakenBack returns the rollback that reverted the StatefulSets with this digest, or nil if there is none or they were re-applied since.
 func TakenBack(states []ClusterState, sets string, now time.Time) *KnownRun {
 	return everybody(states).TakenBack(states, sets, now)
 }
 
-// TakenBack returns that rollback by the word of most clusters. If there is no majority for one or for none, it returns the
-// latest that any cluster knows of, with a Doubt.
+// TakenBack is like the function of the same name, but decides by majority. Without a majority either way, it returns the latest rollback
+// that any cluster recorded, with Doubt set.
 func (v Votes) TakenBack(states []ClusterState, sets string, now time.Time) *KnownRun {
 	said := v.of(states, func(r *Record) string {
 		runs, _ := r.Runs.List()
@@ -253,7 +249,7 @@ func (v Votes) TakenBack(states []ClusterState, sets string, now time.Time) *Kno
 	if heard && id == "" {
 		return nil
 	}
-	runs, _ := v.Runs(states, now) // damaged records are left out
+	runs, _ := v.Runs(states, now) // corrupt entries are skipped
 	for _, run := range runs {
 		if _, told := said.by[run.ID]; !told || heard && run.ID != id {
 			continue

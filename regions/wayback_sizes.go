@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// SizesOf returns the numbers of replicas by what `quorate scale` calls them: CLUSTER, or CLUSTER/POOL.
+// SizesOf returns the replica counts, keyed as in `quorate scale`: CLUSTER or CLUSTER/POOL.
 func SizesOf(t *Topology) map[string]int {
 	out := map[string]int{}
 	for _, region := range t.Spec.Regions {
@@ -21,19 +21,18 @@ func SizesOf(t *Topology) map[string]int {
 	return out
 }
 
-// resizing tells whether two runs wanted other numbers of replicas, which the digest of their StatefulSets does not.
+// resizing compares the replica counts of two runs, which the StatefulSet digest omits.
 type resizing func(a, b KnownRun) bool
 
-// sameSizes is for a rollback that nobody is asked about: it is about pod templates alone.
+// sameSizes is for automatic rollbacks, which only revert pod templates.
 func sameSizes(_, _ KnownRun) bool { return false }
 
-// sizesOnRecord compares the topologies that the clusters keep; one that is not on record any more differs from none. known has
-// the sizes of others, by the ID of the topology.
+// sizesOnRecord compares the stored topologies; one that is no longer stored differs from none. known has further counts, by topology ID.
 func sizesOnRecord(states []ClusterState, known map[string]map[string]int) resizing {
 	of := func(r KnownRun) map[string]int {
 		if _, read := known[r.Topology]; !read {
 			known[r.Topology] = nil
-			if t, _ := Parse([]byte(topologyText(states, r.Topology)), ""); t != nil { // the rollback says what is wrong with it
+			if t, _ := Parse([]byte(topologyText(states, r.Topology)), ""); t != nil { // the rollback reports any problems
 				known[r.Topology] = SizesOf(t)
 			}
 		}
@@ -44,10 +43,9 @@ func sizesOnRecord(states []ClusterState, known map[string]map[string]int) resiz
 	}
 }
 
-// HasWayBack reports whether `quorate rollback` would find a run to go back to, after one that wanted this topology and the
-// StatefulSets with this digest.
+// HasWayBack reports whether `quorate rollback` would find a target after a run with this topology and StatefulSet digest.
 func (v Votes) HasWayBack(states []ClusterState, t *Topology, sets string, now time.Time) bool {
-	const planned = "planned" // the ID of no topology
+	const planned = "planned" // matches no real topology ID
 	runs := append([]KnownRun{{RunRecord: RunRecord{Topology: planned, Sets: sets}}}, v.believed(states, now)...)
 	to, err := latestWell(runs, sizesOnRecord(states, map[string]map[string]int{planned: SizesOf(t)}))
 	return err == nil && topologyText(states, to.Topology) != ""

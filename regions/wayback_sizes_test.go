@@ -8,7 +8,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A change of the numbers of replicas is taken back by itself, without the upgrade before it.
+// A rollback reverts a change of replica counts without reverting the upgrade before it.
 func TestWayBackOfNumbers(t *testing.T) {
 	t.Parallel()
 	v, now := versions(t), time.Unix(100, 0)
@@ -19,7 +19,7 @@ func TestWayBackOfNumbers(t *testing.T) {
 		takesBack string
 	}
 	for name, c := range map[string]struct {
-		runs []run // after one with the first image and one with the second
+		runs []run // after runs with the first and the second image
 		want string
 	}{
 		"a scale-out":           {[]run{{more(2), OutcomeDone, ""}}, v(2)},
@@ -40,7 +40,6 @@ func TestWayBackOfNumbers(t *testing.T) {
 	}
 }
 
-// People can take other numbers back. A run that fails does not do so by itself.
 func TestNumbersGoBackOnlyWhenAsked(t *testing.T) {
 	t.Parallel()
 	v, now := versions(t), time.Unix(100, 0)

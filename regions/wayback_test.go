@@ -10,14 +10,14 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// past is a cluster's record of runs, oldest first.
+// past builds one cluster's run history, oldest run first.
 type past struct {
 	t      *testing.T
 	record Record
 	runs   int
 }
 
-// untried adds a run that ended while a cluster did not answer, before any replica was updated.
+// untried adds a run that finished without updating any replica, because a cluster was unreachable.
 func (p *past) untried(text string) string {
 	p.t.Helper()
 	id := p.run(text, OutcomeDone, "")
@@ -29,7 +29,7 @@ func (p *past) untried(text string) string {
 	return id
 }
 
-// run adds a run: what it wanted, how it ended, and what it took back.
+// run adds a run with a topology and an outcome. For a rollback, reverts is the reverted topology.
 func (p *past) run(text string, outcome Outcome, takesBack string) string {
 	p.t.Helper()
 	p.runs++
@@ -59,7 +59,7 @@ func (p *past) states() []ClusterState {
 	return []ClusterState{{Cluster: "silent"}, {Cluster: "one", Record: p.record}}
 }
 
-// versions returns a function that gives the topology with the n-th image.
+// versions returns a function that gives the topology with the n-th image version.
 func versions(t *testing.T) func(n int) string {
 	t.Helper()
 	data, err := os.ReadFile("testdata/good/bank.yaml")
@@ -76,7 +76,7 @@ func TestFindWayBack(t *testing.T) {
 	for name, c := range map[string]struct {
 		runs   func(*past)
 		to     string
-		want   int // the topology; 0: there is none
+		want   int // the image version; 0 if there is no target
 		leaves int
 	}{
 		"no run recorded": {runs: func(*past) {}},
@@ -158,8 +158,8 @@ func TestFindWayBack(t *testing.T) {
 	}
 }
 
-// If the same pod templates have worked before, a failure is no reason to go back automatically: a repair or new certificates
-// may have failed.
+// If the pod templates have worked before, a failure is no reason for an automatic rollback: a repair or a certificate change may have
+// failed.
 func TestWorkedBefore(t *testing.T) {
 	t.Parallel()
 	v := versions(t)
@@ -180,8 +180,7 @@ func TestWorkedBefore(t *testing.T) {
 	assert.Assert(t, worked())
 }
 
-// StatefulSets that are gone were made from what last worked. That is not known of a run that updated nothing because a cluster
-// did not answer.
+// Deleted StatefulSets are assumed to come from the last successful run, not from one that skipped replicas in an unreachable cluster.
 func TestLatestTopology(t *testing.T) {
 	t.Parallel()
 	v := versions(t)
@@ -202,7 +201,6 @@ func TestLatestTopology(t *testing.T) {
 	}
 }
 
-// What a rollback left behind stays so until somebody changes it or runs it again.
 func TestTakenBack(t *testing.T) {
 	t.Parallel()
 	v := versions(t)
@@ -215,11 +213,11 @@ func TestTakenBack(t *testing.T) {
 	assert.Assert(t, taken(v(2)))
 	assert.Assert(t, !taken(v(1)))
 	assert.Assert(t, !taken(v(3)))
-	p.run(v(2), OutcomeDone, "") // told to
+	p.run(v(2), OutcomeDone, "") // re-applied explicitly
 	assert.Assert(t, !taken(v(2)))
 }
 
-// What only one cluster says about runs has no effect: neither a run that never happened, nor another end of a real one.
+// Neither a forged run nor a forged outcome in a single cluster has any effect.
 func TestWayBackByMost(t *testing.T) {
 	t.Parallel()
 	v := versions(t)
@@ -233,7 +231,7 @@ func TestWayBackByMost(t *testing.T) {
 		lie    func(*past)
 		voters []string
 		to     string
-		want   int // the topology; 0: there is no way back
+		want   int // the image version; 0 if there is no target
 		doubt  bool
 	}{
 		"all clusters agree": {func(*past) {}, []string{"a", "b", "c"}, "", 1, false},
@@ -284,19 +282,16 @@ func TestWayBackByMost(t *testing.T) {
 	}
 }
 
-// ends changes how a run ended in the record.
 func (p *past) ends(id string, outcome Outcome) {
 	p.t.Helper()
 	p.rewrite(id, func(r *RunRecord) { r.Outcome = outcome })
 }
 
-// forgets removes a run from the record.
 func (p *past) forgets(id string) {
 	p.t.Helper()
 	p.rewrite(id, func(r *RunRecord) { r.ID, r.Topology = "none", "" })
 }
 
-// changes makes the record say that a run wanted something else.
 func (p *past) changes(id, text string) {
 	p.t.Helper()
 	p.rewrite(id, func(r *RunRecord) { r.Topology, r.Sets = TopologyID(text), "of "+image(text) })
@@ -320,14 +315,14 @@ func (p *past) rewrite(id string, change func(*RunRecord)) {
 	}
 }
 
-// A run goes back by itself to the latest run that succeeded with other replicas. If a run with the same replicas was
-// interrupted, it goes where that one was to go.
+// The target is the latest successful run with different StatefulSets, or the one that an interrupted run with the same StatefulSets
+// recorded.
 func TestWayFrom(t *testing.T) {
 	t.Parallel()
 	v := versions(t)
 	for name, c := range map[string]struct {
 		runs  func(*past)
-		want  int // the topology; 0: there is no way back
+		want  int // the image version; 0 if there is no target
 		begun bool
 	}{
 		"an upgrade begins": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2, false},
@@ -354,7 +349,6 @@ func TestWayFrom(t *testing.T) {
 	}
 }
 
-// from records where a run was to go back to.
 func (p *past) from(id, before string) {
 	p.t.Helper()
 	p.rewrite(id, func(r *RunRecord) { r.Before = before })

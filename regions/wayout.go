@@ -2,19 +2,18 @@ package regions
 
 import "time"
 
-// WayOut is what can be done about a run that failed: go back to what ran before it.
+// WayOut proposes a rollback after a failed run.
 type WayOut struct {
-	Failed string `json:"failed"` // the run
-	To     string `json:"to"`     // the run that `quorate rollback` goes back to
+	Failed string `json:"failed"` // the failed run
+	To     string `json:"to"`     // the run that `quorate rollback` would restore
 }
 
-// WayOut finds the way out if the StatefulSets with this digest are wanted now. It is nil if the latest run did not fail, if a
-// rollback leads nowhere or to what is wanted anyway, and if the pod templates that failed have worked before: then other ones
-// would not help.
+// WayOut returns a suggestion, given the digest of the desired StatefulSets. It is nil if the latest run did not fail, if there is no
+// target, if the target is already desired, or if the failed pod templates have worked before.
 func (v Votes) WayOut(states []ClusterState, sets string, now time.Time) (*WayOut, WayBack) {
 	for _, last := range v.believed(states, now) {
 		if last.Topology == "" {
-			continue // it did not want other replicas
+			continue // the run applied no topology
 		}
 		way, err := v.WayBack(states, "", now)
 		if last.Outcome != OutcomeFailed || last.Silence || last.TakesBack != "" || err != nil || way.Doubt != "" || way.Worked ||

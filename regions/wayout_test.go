@@ -7,13 +7,12 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A rollback is offered only after a run that failed.
 func TestWayOut(t *testing.T) {
 	t.Parallel()
 	v := versions(t)
 	for name, c := range map[string]struct {
 		runs func(*past)
-		want int // the version of now
+		want int // the desired image version
 		out  *WayOut
 	}{
 		"no run recorded": {func(*past) {}, 1, nil},
@@ -75,7 +74,7 @@ func (p *past) aside(outcome Outcome) {
 	assert.NilError(p.t, err)
 }
 
-// silence makes the latest run fail because a cluster did not answer.
+// silence applies to the latest run.
 func (p *past) silence() {
 	p.t.Helper()
 	runs, err := p.record.Runs.List()

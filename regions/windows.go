@@ -3,10 +3,10 @@ package regions
 import (
 	"slices"
 	"time"
-	_ "time/tzdata" // for machines without a database of time zones, such as a container with nothing but quorate
+	_ "time/tzdata" // for machines without a time zone database, such as a scratch container
 )
 
-// What to do if a run fails (spec.rollout.onFailure).
+// The values of spec.rollout.onFailure.
 const (
 	OnFailureStop     = "stop"
 	OnFailureRollback = "rollback"
@@ -14,13 +14,13 @@ const (
 
 func failureAnswers() []string { return []string{OnFailureStop, OnFailureRollback} }
 
-// weekdays returns the words for days, starting with Sunday as Go does.
+// weekdays is indexed by time.Weekday.
 func weekdays() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
 
-// RequireBackupDuration returns how old the latest backup may be; 0 if backups are not checked. Valid after Parse.
+// RequireBackupDuration returns the maximum age of the latest backup, or 0 if backups are not checked. Valid after Parse.
 func (r Rollout) RequireBackupDuration() time.Duration { return duration(r.RequireBackup) }
 
-// Opens returns when replicas may next be taken down; the zero time means now. Valid after Parse.
+// Opens returns when the next maintenance window opens, or the zero time if replicas may be taken down now. Valid after Parse.
 func (r Rollout) Opens(now time.Time) time.Time {
 	var next time.Time
 	for _, w := range r.Windows {
@@ -35,17 +35,17 @@ func (r Rollout) Opens(now time.Time) time.Time {
 	return next
 }
 
-// opens returns when the window opens next; the zero time if it is open.
+// opens returns when the window next opens, or the zero time if it is open.
 func (w Window) opens(now time.Time) time.Time {
 	zone, err := time.LoadLocation(w.TimeZone)
 	if err != nil {
-		return time.Time{} // Parse refuses it
+		return time.Time{} // rejected by Parse
 	}
 	const week = 7
 	local := noonOf(now.In(zone))
 	for day := -1; day <= week; day++ {
 		from, to := w.on(local.AddDate(0, 0, day))
-		over := !now.Before(to) || !from.Before(to) // the window is in the hour that is skipped when summer time begins
+		over := !now.Before(to) || !from.Before(to) // the window is in the hour that daylight saving time skips
 		if over || !slices.Contains(w.days(), weekdays()[from.Weekday()]) {
 			continue
 		}
@@ -54,10 +54,10 @@ func (w Window) opens(now time.Time) time.Time {
 		}
 		return time.Time{}
 	}
-	return now.AddDate(0, 0, week) // not reached: every weekday comes within a week
+	return now.AddDate(0, 0, week) // unreachable: every weekday occurs within a week
 }
 
-// Closes returns when replicas may no longer be taken down, if they may now; the zero time means never. Valid after Parse.
+// Closes returns when the open maintenance windows close, or the zero time if they never do. Valid after Parse.
 func (r Rollout) Closes(now time.Time) time.Time {
 	const week = 7 * 24 * time.Hour
 	for end := now; len(r.Windows) > 0 && end.Sub(now) <= week; {
@@ -75,11 +75,11 @@ func (r Rollout) Closes(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// closes returns when the window closes that is open now; the zero time if it is not open.
+// closes returns when the window closes, or the zero time if it is not open.
 func (w Window) closes(now time.Time) time.Time {
 	zone, err := time.LoadLocation(w.TimeZone)
 	if err != nil {
-		return time.Time{} // Parse refuses it
+		return time.Time{} // rejected by Parse
 	}
 	var last time.Time
 	for day := -1; day <= 0; day++ {
@@ -91,9 +91,9 @@ func (w Window) closes(now time.Time) time.Time {
 	return last
 }
 
-// on returns the window that begins on the day of the given time.
+// on returns the start and end of the window that opens on the given day.
 func (w Window) on(day time.Time) (from, to time.Time) {
-	opens, _ := time.Parse(clockForm, w.From) // Parse refuses others
+	opens, _ := time.Parse(clockForm, w.From) // validated by Parse
 	closes, _ := parseWindowEnd(w.To)
 	if !closes.After(opens) {
 		closes = closes.AddDate(0, 0, 1)
@@ -126,7 +126,6 @@ func parseWindowEnd(clock string) (time.Time, error) {
 	return time.Parse(clockForm, clock)
 }
 
-// endOfDay is midnight as the end of a window.
 const endOfDay = "24:00"
 
 func (w Window) days() []string {
@@ -136,5 +135,4 @@ func (w Window) days() []string {
 	return w.Days
 }
 
-// clockForm is the format of a time of day.
 const clockForm = "15:04"

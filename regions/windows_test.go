@@ -15,7 +15,7 @@ func TestWindows(t *testing.T) {
 	for name, c := range map[string]struct {
 		windows []Window
 		now     string // 2026-03-02 is a Monday
-		opens   string // empty: now
+		opens   string // empty if a window is open
 	}{
 		"none: at any time":            {now: "2026-03-02T10:00:00Z"},
 		"before it":                    {[]Window{nights}, "2026-03-02T10:00:00Z", "2026-03-02T21:00:00Z"},
@@ -50,7 +50,7 @@ func TestWindows(t *testing.T) {
 	}
 }
 
-// A window closes when no other one goes on, and never if one is always open.
+// Overlapping windows extend each other, and one that is always open never closes.
 func TestWindowsClose(t *testing.T) {
 	t.Parallel()
 	nights := Window{Days: []string{"mon", "tue"}, From: "22:00", To: "04:00", TimeZone: "Europe/Berlin"}

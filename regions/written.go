@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Notations that people use out of habit, but that Go and Kubernetes write differently.
+// Hints for common notations that Go durations and Kubernetes quantities do not accept.
 
 // writtenPart matches a number and the unit after it, as in "1 day 12h".
 var writtenPart = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]*)`)
 
-// DurationHint says what to write instead of a text that is not a duration, in any field.
+// DurationHint suggests a correction for an invalid duration.
 func DurationHint(value string) string {
 	const general = "use a number and a unit, such as 30s or 15m"
 	if left := Unfilled(value); left != "" {
@@ -25,7 +25,7 @@ func DurationHint(value string) string {
 			return general
 		}
 		if m[2] == "" && strings.Trim(m[1], "0.") == "" {
-			return general // few fields take 0s
+			return general // few fields accept 0s
 		}
 		if m[2] == "" {
 			return "add a unit, such as " + m[1] + "s or " + m[1] + "m"
@@ -49,7 +49,7 @@ func DurationHint(value string) string {
 	return hint
 }
 
-// unitOf returns a unit of time by any of its names; 0 if there is none.
+// unitOf accepts a unit's name or abbreviation, and returns 0 for anything else.
 func unitOf(name string) time.Duration {
 	name = strings.ToLower(name)
 	const day = 24 * time.Hour
@@ -72,7 +72,7 @@ func unitOf(name string) time.Duration {
 	return 0
 }
 
-// shortDuration returns a duration without the parts that are zero.
+// shortDuration omits trailing zero units.
 func shortDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
@@ -84,11 +84,10 @@ func shortDuration(d time.Duration) string {
 	return text
 }
 
-// writtenQuantity matches an amount as disks, memory and processors are sold.
+// writtenQuantity matches amounts such as "100GB" or "4 cores".
 var writtenQuantity = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([mMgGtTpP]?)(i?)([bB]?|[Cc]ores?|CPUs?|cpus?)\s*$`)
 
-// QuantityHint says what to write instead of a text that is not a Kubernetes quantity. name says what it is a quantity of, such
-// as memory.
+// QuantityHint suggests a correction for an invalid Kubernetes quantity. name is the resource, such as memory.
 func QuantityHint(name, value string) string {
 	const general = "use a positive number with a unit, such as 100Gi or 500m"
 	if left := Unfilled(value); left != "" {

@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// A value that a hint tells people to write is accepted.
 func TestHintsAreAccepted(t *testing.T) {
 	for value, want := range map[string]time.Duration{
 		"1d": 24 * time.Hour, "2 weeks": 336 * time.Hour, "90 min": 90 * time.Minute, "3 Hours": 3 * time.Hour, "45 secs": 45 * time.Second,

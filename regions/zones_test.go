@@ -6,7 +6,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Three regions that each have zones 1, 2 and 3 survive the same failures as if the names differed.
+// Three regions that each have zones 1, 2 and 3 tolerate the same failures as with unique zone names.
 func TestZonesAreThoseOfTheirRegion(t *testing.T) {
 	topology, problems := Parse([]byte(numbered), "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
@@ -24,7 +24,6 @@ func TestZonesAreThoseOfTheirRegion(t *testing.T) {
 	assert.Equal(t, signature(topology), signature(reordered(topology)))
 }
 
-// reordered returns the topology with its regions the other way round.
 func reordered(t *Topology) *Topology {
 	out := *t
 	out.Spec.Regions = nil

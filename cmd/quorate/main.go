@@ -1,5 +1,5 @@
-// Command quorate deploys one stateful system over many Kubernetes clusters in
-// many regions, and keeps it quorate meanwhile.
+// Command quorate deploys one stateful database across Kubernetes clusters and regions, and rolls out changes without losing quorum. The
+// commands are implemented in cmd/internal/cli.
 package main
 
 import (

@@ -15,10 +15,10 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// envContainers turns on the test that starts real nodes (about two minutes once everything is built).
+// envContainers enables the test that starts real nodes. It takes about two minutes, excluding the build.
 const envContainers = "QUORATE_CONTAINERS"
 
-// realManifest is an etcd with a claim of the default class; it needs no quorum to be ready.
+// realManifest deploys a single-member etcd with a PVC of the default StorageClass.
 const realManifest = `
 apiVersion: v1
 kind: Service
@@ -52,7 +52,7 @@ spec:
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 `
 
-// TestContainers plays one life of a sandbox with real nodes, and holds the machine against what it was before.
+// TestContainers runs a sandbox with real nodes from up to down, and verifies that the machine is unchanged afterwards.
 func TestContainers(t *testing.T) {
 	b := newBench(t, envContainers, "--containers")
 	tags := []string{b.tag("it"), b.tag("other")}
@@ -92,7 +92,7 @@ func TestContainers(t *testing.T) {
 	noCgroupIsLeft(t, tags)
 }
 
-// tag is how a sandbox's links are told apart.
+// tag returns the tag in the names of a sandbox's network links.
 func (b *bench) tag(name string) string {
 	b.t.Helper()
 	dir, err := state.Paths{Cache: b.root, Sandboxes: filepath.Join(b.root, "sandboxes")}.Sandbox(name)
@@ -102,7 +102,7 @@ func (b *bench) tag(name string) string {
 	return dir.Tag()
 }
 
-// etcdImage is one that every node has.
+// etcdImage returns an etcd image that is loaded on every node.
 func (b *bench) etcdImage() string {
 	b.t.Helper()
 	files, err := filepath.Glob(filepath.Join(b.tools, "images", "etcd-*.tar"))
@@ -117,7 +117,7 @@ func (b *bench) address(cluster string) string {
 	return b.pod(cluster, "store-0", "{.status.podIP}")
 }
 
-// etcdctl asks the member at address from the pod of a cluster; ok tells whether it answered.
+// etcdctl queries the member at address from the cluster's etcd pod, and reports whether the command succeeded.
 func (b *bench) etcdctl(cluster, address string, args ...string) (out string, ok bool) {
 	b.t.Helper()
 	command := []string{
@@ -127,7 +127,6 @@ func (b *bench) etcdctl(cluster, address string, args ...string) (out string, ok
 	return out, code == 0
 }
 
-// reaches checks who gets an answer from whom.
 func (b *bench) reaches(from, to string, want bool) {
 	b.t.Helper()
 	if _, ok := b.etcdctl(from, b.address(to), "get", "key"); ok != want {
@@ -153,7 +152,8 @@ func podsRun(t *testing.T, b *bench) {
 		t.Errorf("the pod has zone %q", zone)
 	}
 	if zones := b.kubectl("use1", "get", "nodes", "-o",
-		`jsonpath={.items[*].metadata.labels.topology\.kubernetes\.io/zone} {.items[*].spec.podCIDR}`); zones != "us-east1-b us-east1-c 198.18.8.0/24 198.18.9.0/24" &&
+		`jsonpath={.items[*].metadata.labels.topology\.kubernetes\.io/zone} {.items[*].spec.podCIDR}`); zones != "us-east1-b us-east1-c "+
+		"198.18.8.0/24 198.18.9.0/24" &&
 		!strings.HasPrefix(zones, "us-east1-b us-east1-c 198.1") {
 		t.Errorf("the zones were assigned as %q", zones)
 	}
@@ -243,7 +243,7 @@ func imageLoads(t *testing.T, b *bench) {
 	}
 }
 
-// keeps checks that the store of a cluster has its data, at another address than before.
+// keeps waits until the cluster's etcd pod has a new IP address and serves its previous data.
 func (b *bench) keeps(cluster, before string) {
 	b.t.Helper()
 	b.waitFor(cluster+"/store-0 at another address than "+before, func() bool {
@@ -289,7 +289,7 @@ func regionReturns(t *testing.T, b *bench) {
 	}
 	b.sandbox("start", "euw1")
 	b.keeps("euw1", before)
-	b.reaches("euw1", "use1", false) // it began with the partition that lasts
+	b.reaches("euw1", "use1", false) // The partition survives the restart.
 	b.sandbox("heal")
 	b.reaches("euw1", "use1", true)
 }

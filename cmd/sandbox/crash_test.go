@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// processesOf finds the processes that work below a directory.
+// processesOf returns the processes whose command line contains a path under dir.
 func processesOf(t *testing.T, dir string) []int {
 	t.Helper()
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
@@ -57,7 +57,7 @@ func everythingIsKilled(t *testing.T, b *bench) {
 	}
 }
 
-// upIsKilled kills `up` at several moments, once after each of several signs of progress.
+// upIsKilled kills `up` at several stages, each identified by a file that it creates.
 func upIsKilled(t *testing.T, b *bench) {
 	dir := filepath.Join(b.root, "sandboxes", "other")
 	for _, sign := range []string{"sandbox.json", "places/use1/place.json", "places/use1-n0/started", "places/use1-n0/images-imported"} {
@@ -69,7 +69,7 @@ func upIsKilled(t *testing.T, b *bench) {
 		}
 		b.waitFor(sign, func() bool { _, err := os.Stat(filepath.Join(dir, sign)); return err == nil })
 		cancel()
-		_ = cmd.Wait() // killed
+		_ = cmd.Wait() // It was killed.
 		b.ok(b.binary, "down", "--name", "other")
 		if _, err := os.Stat(dir); !os.IsNotExist(err) {
 			t.Errorf("killed after %s: %s is left (%v)", sign, dir, err)
@@ -80,7 +80,6 @@ func upIsKilled(t *testing.T, b *bench) {
 	}
 }
 
-// noCgroupIsLeft looks for cgroups of the sandboxes with these tags.
 func noCgroupIsLeft(t *testing.T, tags []string) {
 	t.Helper()
 	for _, tag := range tags {
@@ -91,7 +90,7 @@ func noCgroupIsLeft(t *testing.T, tags []string) {
 	}
 }
 
-// stopped lists the places that do not run.
+// stopped parses the JSON output of `sandbox status` and returns the emulated hosts that are not running.
 func stopped(t *testing.T, status string) []string {
 	t.Helper()
 	var document struct {

@@ -20,16 +20,16 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/network"
 )
 
-// machine is everything of the machine that a sandbox could change and must not: one entry per thing.
+// machine records the machine state that a sandbox must not change, one entry per item.
 type machine map[string]string
 
-// counters are sysctls that change by themselves.
+// counters matches sysctls whose values change on their own.
 var counters = regexp.MustCompile(`^/proc/sys/(fs/(dentry-state|inode-|file-nr|aio-nr|quota/)|kernel/(ns_last_pid|random/|pty/nr)|net/netfilter/nf_conntrack_count)`)
 
-// links are those of sandboxes, with their tag.
+// links matches the name of a sandbox's network link and captures its tag.
 var links = regexp.MustCompile(`q[bv]([0-9a-f]{8})`)
 
-// lookAt reads the machine. What belongs to other sandboxes than those of these tags is left out.
+// lookAt reads the machine state. It ignores the links of sandboxes whose tag is not listed.
 func lookAt(t *testing.T, tags ...string) machine {
 	t.Helper()
 	m := machine{}
@@ -60,14 +60,13 @@ func lookAt(t *testing.T, tags ...string) machine {
 	return m
 }
 
-// sysctls reads all of them.
 func (m machine) sysctls(t *testing.T) {
 	t.Helper()
 	err := filepath.WalkDir("/proc/sys", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || counters.MatchString(path) {
 			return nil //nolint:nilerr // a link that was listed may be gone
 		}
-		if data, err := os.ReadFile(path); err == nil { // some can only be written
+		if data, err := os.ReadFile(path); err == nil { // Some sysctls are write-only.
 			m[path] = string(data)
 		}
 		return nil
@@ -77,8 +76,8 @@ func (m machine) sysctls(t *testing.T) {
 	}
 }
 
-// controlGroups lists the cgroups of all hierarchies, and which controllers are on. The directory of all sandboxes
-// comes and goes with others.
+// controlGroups records the cgroups of all hierarchies and their enabled controllers. It skips the parent cgroup of all sandboxes, which
+// other sandboxes may create or remove.
 func (m machine) controlGroups(t *testing.T) {
 	t.Helper()
 	err := filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
@@ -99,17 +98,17 @@ func (m machine) controlGroups(t *testing.T) {
 	}
 }
 
-// files lists what is below a directory, by name and kind.
+// files records the path and type of every file under dir.
 func (m machine) files(dir string) {
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil { // else it is gone
+		if err == nil { // Otherwise the file was deleted during the walk.
 			m["file "+path] = entry.Type().String()
 		}
 		return nil
 	})
 }
 
-// network lists links, addresses, routes of all tables, and rules.
+// network records links, addresses, the routes of all tables, and routing rules.
 func (m machine) network(t *testing.T) {
 	t.Helper()
 	all, err := network.Whole(netlink.LinkList)
@@ -147,7 +146,6 @@ func (m machine) network(t *testing.T) {
 	}
 }
 
-// text has one entry a line.
 func (m machine) text(kind, text string) {
 	for line := range strings.Lines(text) {
 		m[kind+" "+strings.TrimSpace(line)] = "is there"
@@ -163,7 +161,7 @@ func readFile(t *testing.T, path string) string {
 	return string(data)
 }
 
-// differences lists everything that is not as it was, of the things whose names begin with only.
+// differences describes the added, changed and removed entries whose keys start with keyPrefix.
 func differences(before, after machine, only string) []string {
 	var found []string
 	for key, value := range after {
@@ -180,7 +178,6 @@ func differences(before, after machine, only string) []string {
 	return found
 }
 
-// compare reports what was changed.
 func compare(t *testing.T, before, after machine, only string) {
 	t.Helper()
 	for _, difference := range differences(before, after, only) {

@@ -1,7 +1,7 @@
-// Command sandbox runs real Kubernetes control planes on one machine: several clusters in named regions
-// and zones, for demonstrations, tests and rehearsals of quorate. Nodes, pods, volumes and the database
-// are played, which needs Go and a network for Go modules; or they are real ones, with kubelets and
-// containers in namespaces of their own, which needs Linux and root.
+// Command sandbox runs real Kubernetes control planes on one machine: several clusters in named regions and zones, for demos, tests and
+// rehearsals of quorate. By default, nodes, pods, volumes and the database are simulated, which requires only Go and access to Go
+// modules. The containers runtime runs real kubelets and containers in Linux namespaces, and requires root. Start reading at
+// [command.Run].
 package main
 
 import (
@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/command"
 )
 
-// sources is what `sandbox build` compiles the control plane from. It is embedded, so that the
-// binary works from any directory and the digest in the cache key is that of what was built.
+// sources are the files from which `sandbox build` compiles the control plane. Embedding them lets the binary run from any directory, and
+// keeps the digest in the cache key consistent with what was built.
 //
 //go:embed go.mod go.sum controlplane pause/main.go components
 var sources embed.FS

@@ -16,21 +16,20 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/processes"
 )
 
-// envIntegration turns on the test that starts real control planes (about two minutes once
-// the binaries are built, ten more before).
+// envIntegration enables the test that starts real control planes. It takes about two minutes, plus ten for the first build.
 const envIntegration = "QUORATE_SANDBOX_IT"
 
-// bench is a sandbox in directories of its own, and how to talk to it.
+// bench runs sandbox and kubectl commands against sandboxes in a temporary directory.
 type bench struct {
 	t      *testing.T
-	binary string // the sandbox, built for the test
+	binary string // the sandbox executable built for the test
 	env    []string
 	root   string
-	tools  string // directory of the built binaries
+	tools  string
 }
 
-// newBench builds the sandbox; env is the variable that turns the test on, and build what else its tools
-// are asked for with.
+// newBench builds the sandbox executable and runs `sandbox build` with buildArgs. It skips the test unless the environment variable
+// enableVar is set.
 func newBench(t *testing.T, env string, build ...string) *bench {
 	t.Helper()
 	if os.Getenv(env) == "" {
@@ -39,7 +38,7 @@ func newBench(t *testing.T, env string, build ...string) *bench {
 	b := &bench{t: t, root: t.TempDir()}
 	b.binary = filepath.Join(b.root, "sandbox")
 	compile := exec.Command("go", "build", "-o", b.binary, ".")
-	compile.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does, which has compiled it already
+	compile.Env = append(os.Environ(), "CGO_ENABLED=0") // Same as `make build`, to reuse its build cache.
 	if out, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("build the sandbox: %v\n%s", err, out)
 	}
@@ -54,7 +53,6 @@ func newBench(t *testing.T, env string, build ...string) *bench {
 	return b
 }
 
-// try runs a command and gives its standard output, its errors and its exit code.
 func (b *bench) try(name string, args ...string) (stdout, stderr string, code int) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
@@ -70,7 +68,6 @@ func (b *bench) try(name string, args ...string) (stdout, stderr string, code in
 	return out.String(), errOut.String(), cmd.ProcessState.ExitCode()
 }
 
-// ok runs a command that must succeed.
 func (b *bench) ok(name string, args ...string) string {
 	b.t.Helper()
 	out, stderr, code := b.try(name, args...)
@@ -80,13 +77,12 @@ func (b *bench) ok(name string, args ...string) string {
 	return out
 }
 
-// sandbox runs a command of the sandbox "it".
+// sandbox runs a sandbox subcommand on the sandbox named "it".
 func (b *bench) sandbox(args ...string) string {
 	b.t.Helper()
 	return b.ok(b.binary, append(args, "--name", "it")...)
 }
 
-// kubectl talks to one of its clusters.
 func (b *bench) kubectl(cluster string, args ...string) string {
 	b.t.Helper()
 	return b.ok(filepath.Join(b.tools, "kubectl"), b.kubectlArgs(cluster, args)...)
@@ -97,7 +93,7 @@ func (b *bench) kubectlArgs(cluster string, args []string) []string {
 	return append([]string{"--kubeconfig", config, "--context", cluster, "--request-timeout=20s"}, args...)
 }
 
-// waitFor asks again until what is asked for is there.
+// waitFor polls condition, and fails the test after one minute.
 func (b *bench) waitFor(what string, there func() bool) {
 	b.t.Helper()
 	deadline := time.Now().Add(time.Minute)
@@ -109,7 +105,7 @@ func (b *bench) waitFor(what string, there func() bool) {
 	}
 }
 
-// databaseManifest is a StatefulSet that starts CockroachDB, with a claim of the default class.
+// databaseManifest is a CockroachDB StatefulSet with PVCs of the default StorageClass.
 const databaseManifest = `
 apiVersion: v1
 kind: Service
@@ -140,7 +136,6 @@ spec:
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 `
 
-// deploy applies the database to a cluster.
 func (b *bench) deploy(cluster string) {
 	b.t.Helper()
 	file := filepath.Join(b.root, cluster+".yaml")
@@ -150,7 +145,6 @@ func (b *bench) deploy(cluster string) {
 	b.kubectl(cluster, "apply", "-f", file)
 }
 
-// pod reads one field of a pod.
 func (b *bench) pod(cluster, name, path string) string {
 	b.t.Helper()
 	out, _, _ := b.try(filepath.Join(b.tools, "kubectl"), b.kubectlArgs(cluster, []string{"get", "pod", name, "-o", "jsonpath=" + path})...)
@@ -166,7 +160,7 @@ func (b *bench) waitReady(cluster string, pods ...string) {
 	}
 }
 
-// TestSandbox plays one life of a sandbox against real control planes.
+// TestSandbox runs a sandbox with real control planes from up to down.
 func TestSandbox(t *testing.T) {
 	b := newBench(t, envIntegration)
 	b.sandbox("up", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster", "euw1=europe-west1", "--nodes-per-zone", "1",
@@ -247,7 +241,7 @@ func execAnswers(t *testing.T, b *bench) {
 	}
 }
 
-// databases is what `db state` says, as far as the test reads it.
+// databases is the subset of the output of `sandbox db state` that the test reads.
 type databases struct {
 	Databases []struct {
 		InitsAccepted int `json:"inits_accepted"`
@@ -260,7 +254,7 @@ type databases struct {
 	} `json:"databases"`
 }
 
-// liveNodes gives cluster/pod → node id of what lives, and checks that there was one init.
+// liveNodes maps cluster/pod to the node ID of every live node. It also asserts that the database was initialized exactly once.
 func (b *bench) liveNodes() map[string]int {
 	b.t.Helper()
 	var state databases
@@ -331,7 +325,7 @@ func clusterStops(t *testing.T, b *bench) {
 func clusterIsRebuilt(t *testing.T, b *bench) {
 	identity := []string{"get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"}
 	before := b.kubectl("euw1", identity...)
-	b.sandbox("db", "set", "--dead-after", "1s") // half of its nodes are lost, and it has no quorum until these count no more
+	b.sandbox("db", "set", "--dead-after", "1s") // Half of the nodes are lost, so there is no quorum until they are declared dead.
 	b.sandbox("rebuild", "euw1")
 	if b.kubectl("euw1", identity...) == before {
 		t.Error("the rebuilt cluster is the same cluster")
@@ -343,7 +337,7 @@ func clusterIsRebuilt(t *testing.T, b *bench) {
 	b.deploy("euw1")
 	b.waitReady("euw1", "bank-0", "bank-1")
 	b.sandbox("db", "set", "--dead-after", "5m")
-	if out := b.kubectl("euw1", "exec", "bank-0", "--", "hostname"); out != "bank-0\n" { // its API server knows the kubelets
+	if out := b.kubectl("euw1", "exec", "bank-0", "--", "hostname"); out != "bank-0\n" { // The new API server trusts the kubelets.
 		t.Errorf("a command in a pod printed %q", out)
 	}
 }
@@ -376,7 +370,7 @@ func everythingHeals(t *testing.T, b *bench) {
 	b.waitReady("use1", "bank-0", "bank-1")
 }
 
-// components finds processes of these names that work below a directory of the sandboxes.
+// components returns the processes with the given names that use dir, relative to the sandboxes directory.
 func (b *bench) components(dir string, names ...string) []processes.Process {
 	b.t.Helper()
 	found, err := processes.Under(filepath.Join(b.root, "sandboxes", dir), names...)
@@ -387,7 +381,7 @@ func (b *bench) components(dir string, names ...string) []processes.Process {
 }
 
 func anotherRuns(t *testing.T, b *bench) {
-	// Killed at several moments, as by a closed terminal; the next `up` and `down` must cope.
+	// Kill `up` at several stages, as closing the terminal would. The next `up` and `down` must recover.
 	for _, component := range []string{"etcd", "kube-apiserver", "kube-scheduler"} {
 		cmd := exec.Command(b.binary, "up", "--name", "other", "--regions", "us-east1", "--zones-per-region", "1", "--nodes-per-zone", "1")
 		cmd.Env = b.env
@@ -398,7 +392,7 @@ func anotherRuns(t *testing.T, b *bench) {
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		_ = cmd.Wait() // killed
+		_ = cmd.Wait() // It was killed.
 		if component == "etcd" {
 			b.ok(b.binary, "down", "--name", "other")
 		}
@@ -419,7 +413,6 @@ func anotherRuns(t *testing.T, b *bench) {
 	b.ok(b.binary, "down", "--name", "other")
 }
 
-// nothingIsLeft looks for processes and files of the sandboxes.
 func nothingIsLeft(t *testing.T, b *bench) {
 	if entries, err := os.ReadDir(filepath.Join(b.root, "sandboxes")); err != nil || len(entries) != 0 {
 		t.Errorf("directories are left: %v, %v", entries, err)

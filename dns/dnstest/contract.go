@@ -10,12 +10,11 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Origin is the zone in which the contract works.
+// Origin is the zone that the contract tests use.
 const Origin = "contract.example.com."
 
-// Contract checks what every provider must keep. Open returns a provider of an empty zone
-// named Origin, new for each call; it registers its own cleanup. What a
-// provider says it cannot do (dns.Caps) is not asked of it.
+// Contract runs the tests that every dns.Provider must pass. Each call of open must return a new provider with an empty zone named
+// Origin, and register its cleanup. Capabilities missing from dns.Caps are not tested.
 func Contract(t *testing.T, open func(t *testing.T) dns.Provider) {
 	t.Helper()
 	tests := map[string]func(*testing.T, dns.Provider){
@@ -45,7 +44,7 @@ func create(name string, values ...string) dns.Change {
 	return dns.Change{Action: dns.Create, Name: name + "." + Origin, Type: dns.TypeA, After: values, TTL: 10}
 }
 
-// names are those that the contract writes; a provider that cannot read a zone whole asks for them.
+// names returns the names that the tests write, for providers that cannot read a whole zone.
 func names() []string {
 	out := []string{Origin}
 	for _, label := range []string{"a", "b", "c", "_sql._tcp", "4.1.10"} {
@@ -54,14 +53,14 @@ func names() []string {
 	return out
 }
 
-// read is the zone's addresses; a provider may hold more, such as its SOA.
+// read returns a snapshot with only the A and AAAA sets.
 func read(t *testing.T, p dns.Provider) dns.Snapshot {
 	t.Helper()
 	snapshot := all(t, p)
 	var sets []dns.RecordSet
 	for _, s := range snapshot.Sets {
 		if s.Type == dns.TypeA || s.Type == dns.TypeAAAA {
-			s.Cluster = "" // no zone stores it
+			s.Cluster = "" // zones do not store it
 			sets = append(sets, s)
 		}
 	}
@@ -109,7 +108,6 @@ func isConflict(err error) bool {
 	return conflict
 }
 
-// converges: creating, changing and deleting end in what was desired.
 func converges(t *testing.T, p dns.Provider) {
 	six := dns.RecordSet{Name: "b." + Origin, Type: dns.TypeAAAA, TTL: 10, Values: []string{"fd00::1"}}
 	for _, desired := range [][]dns.RecordSet{
@@ -122,7 +120,7 @@ func converges(t *testing.T, p dns.Provider) {
 	}
 }
 
-// foldsCase: a name written in another case is the same name (RFC 4343).
+// foldsCase checks RFC 4343.
 func foldsCase(t *testing.T, p dns.Provider) {
 	c := create("a", "10.0.0.1")
 	c.Name = "A." + strings.ToUpper(Origin)
@@ -157,7 +155,6 @@ func refusesWhatMoved(t *testing.T, p dns.Provider) {
 	expect(t, p, a("a", "10.0.0.1"))
 }
 
-// atomicName: where one change of a name conflicts, none of that name is made.
 func atomicName(t *testing.T, p dns.Provider) {
 	if caps := p.Caps(); !caps.Atomic || !caps.Prerequisites {
 		return
@@ -216,7 +213,7 @@ func serialMoves(t *testing.T, p dns.Provider) {
 		t.Errorf("two readings without a change differ: %v, %v", before, again)
 	}
 	mustApply(t, p, create("a", "10.0.0.1"))
-	// Serial number arithmetic, RFC 1982; how far it moves is the server's own matter.
+	// Serial number arithmetic (RFC 1982); the server chooses the increment.
 	if moved := read(t, p).Serial - before.Serial; moved == 0 || moved >= 1<<31 {
 		t.Errorf("the serial moved by %d from %d", moved, before.Serial)
 	}

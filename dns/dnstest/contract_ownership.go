@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// all is what the zone holds of the types that quorate makes, and of aliases.
 func all(t *testing.T, p dns.Provider) dns.Snapshot {
 	t.Helper()
 	snapshot, err := p.Read(t.Context(), Origin, names())
@@ -17,7 +16,6 @@ func all(t *testing.T, p dns.Provider) dns.Snapshot {
 	return snapshot
 }
 
-// holds fails unless the zone has exactly these values at the name and type.
 func holds(t *testing.T, p dns.Provider, name string, rrtype dns.Type, want ...string) {
 	t.Helper()
 	var got []string
@@ -31,7 +29,6 @@ func holds(t *testing.T, p dns.Provider, name string, rrtype dns.Type, want ...s
 	}
 }
 
-// otherTypes: SRV and PTR sets are written and read back as they are, names in lower case.
 func otherTypes(t *testing.T, p dns.Provider) {
 	if caps := p.Caps(); caps.SRV {
 		first, second := "0 100 26257 a."+Origin, "0 100 26257 b."+Origin
@@ -50,7 +47,7 @@ func otherTypes(t *testing.T, p dns.Provider) {
 	}
 }
 
-// owned is a change of an address together with the change of its ownership record.
+// owned returns a change to an A record and the matching change to its ownership record.
 func owned(action dns.Action, before, after string) []dns.Change {
 	text := func(address string) []string {
 		if address == "" {
@@ -76,13 +73,12 @@ func owned(action dns.Action, before, after string) []dns.Change {
 	}
 }
 
-// ownershipGoesAlong: a name's records and its ownership change together or not at all.
 func ownershipGoesAlong(t *testing.T, p dns.Provider) {
 	mustApply(t, p, owned(dns.Create, "", "10.0.0.1")...)
 	mustApply(t, p, owned(dns.Update, "10.0.0.1", "10.0.0.2")...)
 	expect(t, p, a("a", "10.0.0.2"))
 	if p.Caps().Prerequisites {
-		// The address is as planned, its ownership is not: somebody else wrote in between.
+		// The address matches the plan, but another writer has changed the ownership.
 		stale := owned(dns.Update, "10.0.0.2", "10.0.0.3")
 		stale[1].Before = owned(dns.Create, "", "10.0.0.9")[1].After
 		if r := apply(t, p, stale...); !isConflict(r[0].Err) {
@@ -96,7 +92,6 @@ func ownershipGoesAlong(t *testing.T, p dns.Provider) {
 	holds(t, p, "_owner.a", dns.TypeTXT)
 }
 
-// confirmsOwnership: an ownership record that goes along as it is stays so, and is a condition all the same.
 func confirmsOwnership(t *testing.T, p dns.Provider) {
 	t.Helper()
 	same := owned(dns.Update, "10.0.0.2", "10.0.0.2")[1]
@@ -115,7 +110,7 @@ func confirmsOwnership(t *testing.T, p dns.Provider) {
 	}
 }
 
-// freshIsRefused: a name planned as new is not written where anything stands by now, of whatever type.
+// freshIsRefused checks that a record of any type causes a conflict.
 func freshIsRefused(t *testing.T, p dns.Provider) {
 	if !p.Caps().Prerequisites {
 		return
@@ -133,7 +128,6 @@ func freshIsRefused(t *testing.T, p dns.Provider) {
 	expect(t, p, dns.RecordSet{Name: "a." + Origin, Type: dns.TypeAAAA, TTL: 10, Values: []string{"fd00::1"}})
 }
 
-// reconciles: what dns.Reconcile plans ends in what is wanted, and then there is nothing left to do.
 func reconciles(t *testing.T, p dns.Provider) {
 	wanted := dns.Wanted{Deployment: "bank", Zone: Origin, Places: []string{"a", "b", "use1"}}
 	for _, sets := range [][]dns.RecordSet{

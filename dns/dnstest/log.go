@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Log is text that one goroutine or process writes while a test reads it.
+// Log is a text buffer that a test can read while another goroutine or process writes to it.
 type Log struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -18,7 +18,7 @@ func (l *Log) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
-// String is all that was written so far.
+// String returns everything written so far.
 func (l *Log) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,4 +1,4 @@
-// Package dnstest holds an in-memory zone and the contract that every dns.Provider passes.
+// Package dnstest provides an in-memory dns.Provider (Zone) and the tests that every provider must pass (Contract).
 package dnstest
 
 import (
@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Zone is a dns.Provider in memory. Changes are conditional on what they were planned on,
-// as those of a primary that takes DNS UPDATE are.
+// Zone is an in-memory dns.Provider. Like a DNS UPDATE server, it checks the prerequisites of each change.
 type Zone struct {
 	origin string
 
@@ -22,7 +21,7 @@ type Zone struct {
 
 var _ dns.Provider = (*Zone)(nil)
 
-// NewZone is a zone that holds the given sets.
+// NewZone returns a zone with the given sets.
 func NewZone(origin string, sets ...dns.RecordSet) (*Zone, error) {
 	z := &Zone{origin: dns.Canonical(origin), serial: 1}
 	for _, s := range sets {
@@ -35,12 +34,12 @@ func NewZone(origin string, sets ...dns.RecordSet) (*Zone, error) {
 	return z, err
 }
 
-// Caps of a zone in memory.
+// Caps reports every capability.
 func (z *Zone) Caps() dns.Caps {
 	return dns.Caps{Atomic: true, Prerequisites: true, SRV: true, PTR: true}
 }
 
-// Read is everything the zone holds.
+// Read returns the whole zone.
 func (z *Zone) Read(ctx context.Context, zone string, _ []string) (dns.Snapshot, error) {
 	if err := z.check(ctx, "read", zone); err != nil {
 		return dns.Snapshot{}, err
@@ -50,7 +49,7 @@ func (z *Zone) Read(ctx context.Context, zone string, _ []string) (dns.Snapshot,
 	return dns.Snapshot{Serial: z.serial, Sets: cloneSets(z.sets)}, nil
 }
 
-// Apply makes each change set true or leaves its name as it was.
+// Apply applies each change set atomically.
 func (z *Zone) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
 	if err := z.check(ctx, "change", zone); err != nil {
 		return nil, err
@@ -86,7 +85,7 @@ func (z *Zone) applyOne(set dns.ChangeSet) error {
 	return nil
 }
 
-// at are all values at a name, of whatever type.
+// at returns the values of all types at a name.
 func (z *Zone) at(name string) []string {
 	var values []string
 	for _, s := range z.sets {

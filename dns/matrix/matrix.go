@@ -1,4 +1,5 @@
-// Package matrix asks many places for many names at once, and tells who answers which of them rightly.
+// Package matrix resolves a deployment's DNS names from several vantage points in parallel, and reports which answers are correct. Start
+// with New and Matrix.RunLookups.
 package matrix
 
 import (
@@ -17,76 +18,76 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Document tells who answers which names rightly.
+// Document is the result of all lookups, by vantage point and group of names.
 type Document struct {
 	Deployment string `json:"deployment"`
 	Zone       string `json:"zone"`
-	// whose names: clusters, then regions and seeds, and SRV and PTR where there are such records
+	// groups of names: clusters, regions, seeds, and SRV and PTR if present
 	Columns []string          `json:"columns"`
 	Rows    []Row             `json:"rows"`
 	Holes   []Hole            `json:"holes"`
-	Away    []string          `json:"away,omitempty"`   // names whose pods are away, which were not asked for
-	Unread  map[string]string `json:"unread,omitempty"` // clusters that do not answer, and why: their names were not asked for
+	Away    []string          `json:"away,omitempty"`   // names skipped because they have no pod
+	Unread  map[string]string `json:"unread,omitempty"` // unreachable cluster → reason; its names are skipped
 }
 
-// Row is what was told at one place.
+// Row holds the results from one vantage point.
 type Row struct {
 	From    string          `json:"from"`
-	Kind    string          `json:"kind"` // authority, resolver, replica
+	Kind    string          `json:"kind"` // authority, resolver or replica
 	Cells   map[string]Cell `json:"cells"`
-	Problem string          `json:"problem,omitempty"` // why it could not be asked
+	Problem string          `json:"problem,omitempty"` // why it could not be queried
 }
 
-// Cell counts names.
+// Cell counts the correct and total lookups for one row and column.
 type Cell struct {
 	Right int `json:"right"`
 	Asked int `json:"asked"`
 }
 
-// Hole is an answer that is not what it should be.
+// Hole is a lookup that returned a wrong answer or none.
 type Hole struct {
 	From   string   `json:"from"`
 	Name   string   `json:"name"`
 	Type   string   `json:"type"` // address (A and AAAA), SRV or PTR
 	Wanted []string `json:"wanted"`
 	Got    []string `json:"got"`
-	Why    string   `json:"why,omitempty"` // why there was no answer
-	Dead   bool     `json:"-"`             // nothing could be asked there
+	Why    string   `json:"why,omitempty"` // the lookup error
+	Dead   bool     `json:"-"`             // no response was received
 }
 
-// Wrong tells whether anything was answered wrongly, or could not be asked.
+// Wrong reports whether any lookup failed or any vantage point was unreachable.
 func (d Document) Wrong() bool {
 	return len(d.Holes) > 0 || slices.ContainsFunc(d.Rows, func(r Row) bool { return r.Problem != "" })
 }
 
-// Asked tells whether anything was.
+// Asked reports whether any name was looked up.
 func (d Document) Asked() bool {
 	return slices.ContainsFunc(d.Rows, func(r Row) bool { return len(r.Cells) > 0 })
 }
 
-// Matrix is what every vantage says of every name.
+// Matrix tracks the lookup of every name from every vantage point.
 type Matrix struct {
 	doc   Document
 	asked []Vantage
 	Names []Question
-	// wants are the names as the clusters call for them now, and those that are away.
+	// wants returns the current questions, and the names that have no pod.
 	wants     func() (ask []Question, away []string)
-	addresses bool // alone
+	addresses bool
 
 	mu     gosync.Mutex
-	holes  map[[2]int]Hole // by vantage and name
-	voices []voice         // by vantage
+	holes  map[[2]int]Hole // by index of vantage point and name
+	voices []voice         // by vantage point
 }
 
-// voice is whether a vantage gives answers at all.
+// voice tracks whether a vantage point responds at all.
 type voice struct {
-	ever   bool   // it answered something, in any round
-	silent int    // questions of this round without an answer, since the last one that had any
-	first  int    // the first of those names, by its place
-	why    string // it had no answer
+	ever   bool   // in any round
+	silent int    // consecutive queries without a response in this round
+	first  int    // the lowest name index among them
+	why    string // the error of that query
 }
 
-// New has these vantages asked for what the clusters call for.
+// New returns a Matrix that checks the desired records from the given vantage points.
 func New(t *regions.Topology, wanted func() dns.Wanted, reverseZones []string, asked []Vantage) *Matrix {
 	m := &Matrix{
 		asked: asked, voices: make([]voice, len(asked)),
@@ -101,7 +102,7 @@ func New(t *regions.Topology, wanted func() dns.Wanted, reverseZones []string, a
 	return m
 }
 
-// renew takes up what the clusters call for now, and tells whether it is something else than before: then everything is to be asked anew.
+// renew recomputes the questions. If they changed, it discards all results and returns true.
 func (m *Matrix) renew() bool {
 	names, away := m.wants()
 	if m.addresses {
@@ -114,20 +115,19 @@ func (m *Matrix) renew() bool {
 	return true
 }
 
-// Unread notes the clusters that do not answer, and why: nobody is asked for their names.
+// Unread records the clusters whose names are skipped, with the reason for each.
 func (m *Matrix) Unread(clusters map[string]string) { m.doc.Unread = clusters }
 
-// AddressesAlone drops the questions for other records.
+// AddressesAlone drops all questions except those for A and AAAA records.
 func (m *Matrix) AddressesAlone() {
 	m.addresses = true
 	m.renew()
 }
 
-// askAgain is how long nothing is asked for between two rounds.
 const askAgain = time.Second
 
-// Ask asks everybody for everything that they are asked for, and for what is not right again until the wait is over. Pods that move
-// meanwhile change what is right: no wait is needed for that, once.
+// Ask runs all lookups and retries the failed ones until the timeout expires. If the desired records change meanwhile, it repeats all
+// lookups; it does so once even with a zero timeout.
 func (m *Matrix) Ask(ctx context.Context, now func() time.Time, patience time.Duration) error {
 	until := now().Add(patience)
 	pending := m.everything()
@@ -158,7 +158,7 @@ func (m *Matrix) Ask(ctx context.Context, now func() time.Time, patience time.Du
 	}
 }
 
-// everything is every question that there is any sense in.
+// everything maps each pair of vantage point and name to whether the lookup applies.
 func (m *Matrix) everything() map[[2]int]bool {
 	out := map[[2]int]bool{}
 	for v := range m.asked {
@@ -183,13 +183,13 @@ func (m *Matrix) round(ctx context.Context, pending map[[2]int]bool) {
 					group.Go(func() error { m.askOne(ctx, v, n); return nil })
 				}
 			}
-			_ = group.Wait() // what became of each is noted
+			_ = group.Wait() // runLookup records the errors
 		})
 	}
 	vantages.Wait()
 }
 
-// askOne asks one vantage for one name, unless all of the last questions there, as many as are asked at once, had no answer.
+// askOne looks up name n from vantage point v and records the result. It skips the query if v is unreachable.
 func (m *Matrix) askOne(ctx context.Context, v, n int) {
 	q := m.Names[n]
 	hole := Hole{From: m.asked[v].Label, Name: q.Name, Type: q.Kind, Wanted: q.want}
@@ -220,7 +220,7 @@ func (m *Matrix) askOne(ctx context.Context, v, n int) {
 	m.holes[[2]int{v, n}] = hole
 }
 
-// miss notes a question without an answer; of several, what is told is of the first name.
+// miss counts a query without a response, and keeps the reason of the lowest name index.
 func (o *voice) miss(n int, why string) {
 	if o.silent == 0 || n < o.first {
 		o.first, o.why = n, why
@@ -228,10 +228,10 @@ func (o *voice) miss(n int, why string) {
 	o.silent++
 }
 
-// gone tells that a vantage does not answer any more in this round; the caller holds mu.
+// gone reports whether the last Parallel queries of this round all got no response. The caller holds mu.
 func (m *Matrix) gone(v int) bool { return m.voices[v].silent >= max(1, m.asked[v].Parallel) }
 
-// cannot is why nothing can be asked at a vantage; empty where it answers.
+// cannot returns why a vantage point cannot be queried, or "" if it responds.
 func (m *Matrix) cannot(v int) string {
 	if m.gone(v) || !m.voices[v].ever && m.voices[v].silent > 0 {
 		return m.voices[v].why
@@ -239,10 +239,9 @@ func (m *Matrix) cannot(v int) string {
 	return ""
 }
 
-// inLine is an error as part of a line.
 func inLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-// Document is what is printed of it.
+// Document returns the results.
 func (m *Matrix) Document() Document {
 	doc := m.doc
 	for _, more := range []string{columnServices, columnReverse} {
@@ -262,7 +261,7 @@ func (m *Matrix) Document() Document {
 			switch {
 			case !wrong:
 				cell.Right++
-			case !hole.Dead || row.Problem == "": // what could not be asked at all is told of the row
+			case !hole.Dead || row.Problem == "": // an unreachable vantage point is reported once, in its row
 				doc.Holes = append(doc.Holes, hole)
 			}
 			row.Cells[q.column] = cell
@@ -272,7 +271,7 @@ func (m *Matrix) Document() Document {
 	return doc
 }
 
-// Awaits says what asking everybody waits for.
+// Awaits returns a progress message for RunLookups.
 func (m *Matrix) Awaits(patience time.Duration) string {
 	labels := make([]string, len(m.asked))
 	for i, v := range m.asked {

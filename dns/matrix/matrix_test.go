@@ -17,10 +17,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Mapped are two regions, one of two clusters.
 func mapped() *regions.Topology {
 	return &regions.Topology{
-		Metadata: regions.Metadata{Name: "join"}, // its pods are named as seeds are
+		Metadata: regions.Metadata{Name: "join"}, // pod names then look like seed names
 		Spec: regions.Spec{
 			DNS: regions.DNS{Zone: "db.example.com"},
 			Regions: []regions.Region{
@@ -57,7 +56,7 @@ func TestQuestions(t *testing.T) {
 		unread    []string
 		pods      []dns.Endpoint
 		reverse   []string
-		has, lack []string // questions
+		has, lack []string // substrings of questions
 		away      []string
 	}{
 		{
@@ -119,7 +118,7 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-// answers is a vantage that has all that is wanted, but for what the function says.
+// answers returns a vantage point that answers correctly unless override returns true.
 func answers(kind, label string, parallel int, but func(q Question) ([]string, error, bool)) Vantage {
 	return Vantage{Kind: kind, Label: label, Parallel: parallel, Ask: func(_ context.Context, q Question) ([]string, error) {
 		if got, err, other := but(q); other {
@@ -218,7 +217,6 @@ func TestMatrix(t *testing.T) {
 	})
 }
 
-// A pod that moves while it is asked for changes what is right, and everything is asked for anew.
 func TestMatrixFollowsPods(t *testing.T) {
 	t.Parallel()
 	for _, patience := range []time.Duration{0, time.Minute} {

@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The kinds of a question. Every other than that for addresses is a type of record.
+// Values of Question.Kind. All except KindAddress are DNS record types.
 const (
 	ForAddresses = "address" // A and AAAA together
 	ForServices  = string(dns.TypeSRV)
 	forReverse   = string(dns.TypePTR)
 )
 
-// The columns of names that are no cluster's.
+// Columns for names that do not belong to a single cluster.
 const (
 	columnRegions  = "regions"
 	columnSeeds    = "seeds"
@@ -28,15 +28,15 @@ const (
 	columnReverse  = "PTR"
 )
 
-// Question is one name and what should be answered for it.
+// Question is a name to look up, with its expected answer.
 type Question struct {
 	Name, Kind, column string
-	Zone               string   // of PTR records: the reverse zone
+	Zone               string   // the reverse zone, for PTR records
 	want               []string // sorted
 }
 
-// SeenBy adds to what a program in a pod was told what it cannot be told: a lookup leaves out the addresses of a family of which the pod
-// has none itself (getaddrinfo(3), AI_ADDRCONFIG). Of a name that has no other addresses nothing is left, and that is wrong.
+// SeenBy adds to got the expected addresses that a lookup inside a pod cannot return: getaddrinfo(3) with AI_ADDRCONFIG omits address
+// families that the pod does not have. An empty answer stays empty, and therefore fails.
 func (q Question) SeenBy(pod, got []string) []string {
 	if len(got) == 0 || len(pod) == 0 {
 		return got
@@ -51,8 +51,8 @@ func (q Question) SeenBy(pod, got []string) []string {
 	return slices.Sorted(slices.Values(got))
 }
 
-// questions are all that the wanted records of the zone and of the reverse zones make worth asking for, addresses
-// first: what is wanted is known, and there is something. Away are the names that are declared and have no address now.
+// questions returns a question for each desired name whose records are known, addresses first. It also returns the declared names that
+// currently have no address.
 func questions(t *regions.Topology, wanted dns.Wanted, reverseZones []string) (ask []Question, away []string) {
 	address := map[string]*Question{}
 	skip := unknownNames(t, wanted)
@@ -70,7 +70,7 @@ func questions(t *regions.Topology, wanted dns.Wanted, reverseZones []string) (a
 					Name: s.Name, Kind: ForServices, column: columnServices, want: slices.Sorted(slices.Values(s.Values)),
 				})
 			}
-		default: // nothing else is wanted of a zone of names
+		default: // no other type is desired in a forward zone
 		}
 	}
 	for _, n := range wanted.Names {
@@ -98,7 +98,7 @@ func questions(t *regions.Topology, wanted dns.Wanted, reverseZones []string) (a
 	return ask, away
 }
 
-// unknownNames are those for which it is not known what they should be, since a cluster behind them was not read.
+// unknownNames returns the names whose expected answer is unknown because it depends on a cluster that was not read.
 func unknownNames(t *regions.Topology, wanted dns.Wanted) map[string]bool {
 	unread := func(c string) bool { return slices.Contains(wanted.Unread, c) }
 	out := map[string]bool{}
@@ -111,7 +111,7 @@ func unknownNames(t *regions.Topology, wanted dns.Wanted) map[string]bool {
 		if s.Type != dns.TypeSRV {
 			continue
 		}
-		below := t.OrderedClusters() // those behind the zone's own
+		below := t.OrderedClusters() // for the zone-wide SRV record
 		for _, r := range t.Spec.Regions {
 			if strings.HasSuffix(s.Name, "._tcp."+dns.RegionName(t.Spec.DNS.Zone, r.Name)) {
 				below = r.Clusters
@@ -124,7 +124,7 @@ func unknownNames(t *regions.Topology, wanted dns.Wanted) map[string]bool {
 	return out
 }
 
-// columnsOf tells in which column a set of addresses is counted: that of its cluster, or those of regions and seeds.
+// columnsOf returns a function that maps an address record set to its column: its cluster, regions or seeds.
 func columnsOf(t *regions.Topology) func(dns.RecordSet) string {
 	below := "." + dns.Canonical(t.Spec.DNS.Zone)
 	areas := map[string]bool{}
@@ -143,29 +143,29 @@ func columnsOf(t *regions.Topology) func(dns.RecordSet) string {
 	}
 }
 
-// The kinds of a vantage.
+// Values of VantagePoint.Kind.
 const (
-	FromAuthority = "authority" // speaks for the zone
-	FromResolver  = "resolver"  // may have an answer from a cache
-	FromReplica   = "replica"   // a replica of the database, by the way it resolves names itself
+	FromAuthority = "authority" // an authoritative DNS server
+	FromResolver  = "resolver"  // a recursive resolver, which may answer from its cache
+	FromReplica   = "replica"   // a database pod, using its own resolver configuration
 )
 
-// Vantage is one place that names are asked for at.
+// Vantage is a server or pod from which names are resolved.
 type Vantage struct {
 	Kind, Label string
 	Parallel    int // maximum number of concurrent queries; values below 1 mean 1
-	// Ask gives the sorted values that are told there, or why there are none. Its error is ErrCannotAsk where no answer came.
+	// Ask returns the sorted answer to q. Its error wraps ErrQueryFailed if no response was received.
 	Ask func(ctx context.Context, q Question) ([]string, error)
-	// Asks tells whether there is any sense in a question there; nil: in all of them.
+	// Asks reports whether q applies to this vantage point. If it is nil, all questions apply.
 	Asks func(q Question) bool
 }
 
 func (v Vantage) answersFor(q Question) bool { return v.Asks == nil || v.Asks(q) }
 
-// ErrCannotAsk is of a question to which no answer came.
+// ErrCannotAsk marks a query that received no response.
 var ErrCannotAsk = errors.New("query failed")
 
-// CannotAsk marks the error of a question to which no answer came; nil stays nil.
+// CannotAsk wraps err in ErrQueryFailed. It returns nil if err is nil.
 func CannotAsk(err error) error {
 	if err == nil {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A pod without an IPv6 address is not told those of others, and the other way round.
+// A pod only resolves addresses of the IP families that it has itself.
 func TestSeenBy(t *testing.T) {
 	both := Question{want: []string{"10.1.0.4", "fd00::4"}}
 	for _, tt := range []struct {

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// TestAnotherAddressIsNoProof: as many addresses as are wanted, and others.
 func TestAnotherAddressIsNoProof(t *testing.T) {
 	answer, err := query.Client{}.LookupAddresses(t.Context(), answering(t, true, mdns.RcodeSuccess, name+" 10 A 10.1.0.9"), name)
 	if err != nil {
@@ -22,8 +21,7 @@ func TestAnotherAddressIsNoProof(t *testing.T) {
 	}
 }
 
-// TestAuthorityIsOfBothFamilies: an answer of which either half comes from a cache proves nothing. Recursion is desired of resolvers
-// alone, and EDNS told to every server.
+// The test also checks that queries always use EDNS, and set the RD bit only for resolvers.
 func TestAuthorityIsOfBothFamilies(t *testing.T) {
 	for _, cached := range []uint16{mdns.TypeA, mdns.TypeAAAA} {
 		for _, recursive := range []bool{false, true} {

@@ -1,5 +1,5 @@
-// Package query asks a name server for addresses over the wire, to prove that it
-// answers as it should. It asks the server it is told to, never a resolver of the system.
+// Package query looks up DNS records on a given server, to verify its answers. It never sends queries to the system resolver. Start with
+// Client.LookupAddresses and Answer.VerifyAddresses.
 package query
 
 import (
@@ -21,32 +21,31 @@ import (
 const (
 	// DefaultTimeout bounds a lookup whose context has no deadline.
 	DefaultTimeout = 5 * time.Second
-	// DefaultAttempt is how long one datagram is waited for before it is sent anew.
+	// DefaultAttempt is how long to wait for a response before resending a query.
 	DefaultAttempt = time.Second
 )
 
-// udpSize is the answer size offered to servers (DNS flag day 2020).
+// udpSize is the UDP payload size advertised to servers (DNS Flag Day 2020).
 const udpSize = 1232
 
-// Client asks name servers. The zero value is ready for use.
+// Client queries DNS servers. The zero value is ready to use.
 type Client struct {
-	Attempt time.Duration // wait for one datagram's answer; 0: DefaultAttempt
-	// Recursive: the servers are resolvers, which are to find the answer elsewhere, and may have it from a cache.
+	Attempt time.Duration // timeout of one attempt; 0 means DefaultAttemptTimeout
+	// Recursive sets the RD bit, for servers that are recursive resolvers and may answer from a cache.
 	Recursive bool
 }
 
-// Answer is what a server said of a name's addresses.
+// Answer is a server's response to the A and AAAA queries for a name.
 type Answer struct {
 	Rcode string // NOERROR, NXDOMAIN, SERVFAIL, REFUSED, … (RFC 1035 §4.1.1)
-	// Authoritative: the server speaks for the zone and not from a cache. What is not
-	// authoritative proves nothing about the zone.
+	// Authoritative is true if every response had the AA bit. Other answers may come from a cache, and prove nothing about the zone.
 	Authoritative bool
-	Addresses     []netip.Addr  // IPv4 and IPv6 of that very name, sorted
-	TTL           time.Duration // the least of the records; 0 without any
+	Addresses     []netip.Addr  // IPv4 and IPv6, sorted; CNAMEs are not followed
+	TTL           time.Duration // the lowest TTL; 0 if there are no records
 }
 
-// Prove is nil where the answer shows, with authority, that the name has exactly the
-// wanted addresses, of which there must be one at least. Otherwise it says what differs.
+// Prove returns an error unless the answer is authoritative and contains exactly the wanted addresses. At least one address must be
+// given.
 func (a Answer) Prove(wanted ...netip.Addr) error {
 	want := make([]netip.Addr, len(wanted))
 	for i, ip := range wanted {
@@ -79,17 +78,17 @@ func list(ips []netip.Addr) string {
 	return strings.Join(texts, ", ")
 }
 
-// LookupAddresses asks server (host:port) for the A and AAAA records of an absolute name, over
-// UDP and, where the answer is cut, over TCP (RFC 7766). Lost datagrams are sent anew until ctx ends.
-// An answer other than NOERROR is no error. Errors name the server and the question.
+// LookupAddresses queries server (host:port) for the A and AAAA records of a fully qualified name. It uses UDP, falls back to TCP on
+// truncation (RFC 7766), and retries on timeouts until ctx is done. An rcode other than NOERROR is not an error. Errors name the server
+// and the question.
 func (c Client) LookupAddresses(ctx context.Context, server, name string) (Answer, error) {
 	return addresses(ctx, name, c.asking(server))
 }
 
-// asking puts questions in one way, until ctx ends.
+// asking sends one question and returns the response.
 type asking func(ctx context.Context, q mdns.Question) (*mdns.Msg, error)
 
-// asking asks one server, over connections of its own.
+// asking returns a queryFunc that opens a new connection to server for each query.
 func (c Client) asking(server string) asking {
 	return func(ctx context.Context, q mdns.Question) (*mdns.Msg, error) {
 		reply, err := c.ask(ctx, server, q)
@@ -100,7 +99,7 @@ func (c Client) asking(server string) asking {
 	}
 }
 
-// addresses gathers the addresses of a name, of both families.
+// addresses queries the A and AAAA records of a name.
 func addresses(ctx context.Context, name string, ask asking) (Answer, error) {
 	ctx, cancel := limited(ctx)
 	defer cancel()
@@ -112,7 +111,7 @@ func addresses(ctx context.Context, name string, ask asking) (Answer, error) {
 		}
 		answer.add(reply)
 		if reply.Rcode != mdns.RcodeSuccess {
-			return answer, nil // the other family is no better off: the rcode is about the name
+			return answer, nil // the rcode applies to the name, not to one address family
 		}
 	}
 	slices.SortFunc(answer.Addresses, netip.Addr.Compare)
@@ -120,7 +119,6 @@ func addresses(ctx context.Context, name string, ask asking) (Answer, error) {
 	return answer, nil
 }
 
-// add takes up the reply to one question.
 func (a *Answer) add(reply *mdns.Msg) {
 	a.Rcode = rcode(reply)
 	a.Authoritative = a.Authoritative && reply.Authoritative
@@ -136,7 +134,7 @@ func (a *Answer) add(reply *mdns.Msg) {
 	}
 }
 
-// own are the records of an answer that are of the question's name and type. Those of other names, behind a CNAME, do not count.
+// own returns the answer records with the question's name, type and class. It ignores the targets of CNAMEs.
 func own(reply *mdns.Msg) []mdns.RR {
 	q := reply.Question[0]
 	return slices.DeleteFunc(slices.Clone(reply.Answer), func(rr mdns.RR) bool {
@@ -144,10 +142,10 @@ func own(reply *mdns.Msg) []mdns.RR {
 	})
 }
 
-// text is a record's data in presentation form.
+// text returns a record's RDATA in presentation format.
 func text(rr mdns.RR) string { return strings.TrimPrefix(rr.String(), rr.Header().String()) }
 
-// ask sends one question until it is answered or ctx ends.
+// ask resends a query after each timeout, until it is answered or ctx is done.
 func (c Client) ask(ctx context.Context, server string, q mdns.Question) (*mdns.Msg, error) {
 	if _, _, err := net.SplitHostPort(server); err != nil {
 		return nil, fmt.Errorf("expected host:port: %w", err)
@@ -170,7 +168,6 @@ func (c Client) ask(ctx context.Context, server string, q mdns.Question) (*mdns.
 	}
 }
 
-// exchange is one question and its answer over one connection.
 func (c Client) exchange(ctx context.Context, network, server string, q mdns.Question) (*mdns.Msg, error) {
 	attempt := c.Attempt
 	if attempt <= 0 {

@@ -20,7 +20,7 @@ import (
 
 const name = "bank-0.use1.bank.db.example.com."
 
-// serveDNS answers on a loopback port, UDP and TCP, until the test ends.
+// serveDNS serves UDP and TCP on a loopback port until the test ends.
 func serveDNS(t *testing.T, handler func(network string, w mdns.ResponseWriter, q *mdns.Msg)) string {
 	t.Helper()
 	packets, stream := bindBoth(t)
@@ -40,7 +40,7 @@ func serveDNS(t *testing.T, handler func(network string, w mdns.ResponseWriter, 
 	return packets.LocalAddr().String()
 }
 
-// bindBoth finds a port that is free for UDP and for TCP: one that the system gives for the one may be taken for the other.
+// bindBoth binds one port for both protocols. It retries because a free UDP port may be in use for TCP.
 func bindBoth(t *testing.T) (net.PacketConn, net.Listener) {
 	t.Helper()
 	var config net.ListenConfig
@@ -60,7 +60,7 @@ func bindBoth(t *testing.T) (net.PacketConn, net.Listener) {
 	return nil, nil
 }
 
-// answering is a server that answers as zone does.
+// answering starts a server with a staticZoneHandler and returns its address.
 func answering(t *testing.T, authoritative bool, rcode int, records ...string) string {
 	answer := zone(t, authoritative, rcode, records...)
 	return serveDNS(t, func(_ string, w mdns.ResponseWriter, q *mdns.Msg) { answer(w, q) })
@@ -76,7 +76,7 @@ func TestLookupAddresses(t *testing.T) {
 		records       []string
 		want          []netip.Addr
 		ttl           time.Duration
-		proven        bool // that it has 10.1.0.4 and fd00::4
+		proven        bool // as 10.1.0.4 and fd00::4
 	}{
 		{
 			"proven", true, mdns.RcodeSuccess,
@@ -135,7 +135,6 @@ func TestLookupAddresses(t *testing.T) {
 	}
 }
 
-// TestFallsBackToTCP where the answer is cut.
 func TestFallsBackToTCP(t *testing.T) {
 	server := serveDNS(t, func(network string, w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)
@@ -153,12 +152,11 @@ func TestFallsBackToTCP(t *testing.T) {
 	}
 }
 
-// TestAsksAgain where a datagram was lost, and where the answer was to another question it says so.
 func TestAsksAgain(t *testing.T) {
 	var asked atomic.Int32
 	server := serveDNS(t, func(_ string, w mdns.ResponseWriter, q *mdns.Msg) {
 		if asked.Add(1)%2 == 1 {
-			return // lost
+			return // drop the query
 		}
 		_ = w.WriteMsg(new(mdns.Msg).SetReply(q))
 	})
@@ -177,10 +175,9 @@ func TestAsksAgain(t *testing.T) {
 	}
 }
 
-// TestErrorsNameServerAndQuestion: silence until the deadline, a cancelled context, nobody there, no port.
 func TestErrorsNameServerAndQuestion(t *testing.T) {
 	silent := serveDNS(t, func(string, mdns.ResponseWriter, *mdns.Msg) {})
-	taken, err := net.Dial("udp", silent) // its own port hears that server alone, and no other test can have it meanwhile
+	taken, err := net.Dial("udp", silent) // a connected socket rejects other senders, and reserves its port
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +191,7 @@ func TestErrorsNameServerAndQuestion(t *testing.T) {
 	tests := map[string]struct {
 		ctx    context.Context
 		server string
-		want   error // nil: whichever
+		want   error // nil accepts any error
 	}{
 		"silent":    {deadline, silent, context.DeadlineExceeded},
 		"cancelled": {cancelled, silent, interrupted},

@@ -10,26 +10,24 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// Records is what a server said of the records of one type at a name.
+// Records is a server's response to a query for one name and record type.
 type Records struct {
-	Rcode         string   // as of Answer
-	Authoritative bool     // as of Answer
-	Values        []string // RDATA in presentation form (RFC 1035 §5.1), lower case, sorted, of that very name
+	Rcode         string   // see Answer
+	Authoritative bool     // see Answer
+	Values        []string // RDATA in presentation format (RFC 1035 §5.1), lowercased and sorted
 }
 
-// LookupRecords asks server (host:port) for the records of one type, such as SRV or PTR, of an absolute name, in the way of
-// LookupAddresses. Names in answers compare without case (RFC 4343), so values are in lower case: types whose text has case
-// of its own, such as TXT, are refused.
+// LookupRecords is like LookupAddresses for a single record type, such as SRV or PTR. Values are lowercased because names are
+// case-insensitive (RFC 4343), so types with case-sensitive data, such as TXT, are rejected.
 func (c Client) LookupRecords(ctx context.Context, server, name, kind string) (Records, error) {
 	return records(ctx, name, kind, c.asking(server))
 }
 
-// LookupRecordsOver is LookupRecords over a stream that is open already, as LookupAddressesOver is.
+// LookupRecordsOver is like LookupRecords, but uses an open stream as LookupAddressesOver does.
 func LookupRecordsOver(ctx context.Context, stream net.Conn, name, kind string) (Records, error) {
 	return records(ctx, name, kind, over(stream))
 }
 
-// records gathers those of the name and type.
 func records(ctx context.Context, name, kind string, ask asking) (Records, error) {
 	ctx, cancel := limited(ctx)
 	defer cancel()

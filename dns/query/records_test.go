@@ -43,7 +43,7 @@ func TestLookupRecords(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for _, kind := range []string{"TXT", "", "nonsense"} { // the case of their text matters, or there is no such type
+	for _, kind := range []string{"TXT", "", "nonsense"} { // case-sensitive or unknown types
 		if _, err := (query.Client{}).LookupRecords(t.Context(), server, "example.com.", kind); err == nil {
 			t.Errorf("%q is asked for", kind)
 		}

@@ -10,16 +10,15 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// LookupAddressesOver is LookupAddresses over a stream that is open already, such as one into
-// a pod: questions and answers are framed as over TCP (RFC 7766 §8). The stream may be asked
-// again, one question at a time; where ctx ends before the answer, it is closed. Errors name the
-// question, not the server.
+// LookupAddressesOver is like LookupAddresses, but uses an open stream, such as one into a pod, with TCP framing (RFC 7766 §8). The
+// stream can be reused for one query at a time, and is closed if ctx is done before the response arrives. Errors name the question but
+// not the server.
 func LookupAddressesOver(ctx context.Context, stream net.Conn, name string) (Answer, error) {
 	return addresses(ctx, name, over(stream))
 }
 
-// SpeaksForOver is nil where the server behind the stream answers the SOA of the zone with authority
-// (RFC 1035 §3.3.13, §4.1.1: the AA bit). The stream is treated as by LookupAddressesOver.
+// SpeaksForOver returns an error unless the server returns the zone's SOA record with the AA bit (RFC 1035 §3.3.13, §4.1.1). It uses the
+// stream as LookupAddressesOver does.
 func SpeaksForOver(ctx context.Context, stream net.Conn, zone string) error {
 	ctx, cancel := limited(ctx)
 	defer cancel()
@@ -41,7 +40,7 @@ func SpeaksForOver(ctx context.Context, stream net.Conn, zone string) error {
 	return fmt.Errorf("the server returned no SOA record for DNS zone %s", zone)
 }
 
-// limited gives a context without a deadline the default one.
+// limited applies DefaultTimeout if ctx has no deadline.
 func limited(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
@@ -49,10 +48,9 @@ func limited(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, DefaultTimeout)
 }
 
-// over asks over an open stream.
 func over(stream net.Conn) asking {
 	return func(ctx context.Context, q mdns.Question) (*mdns.Msg, error) {
-		deadline, _ := ctx.Deadline() // there is one, see limited
+		deadline, _ := ctx.Deadline() // always set, by withDefaultTimeout
 		reply, err := converse(ctx, mdns.Client{Net: "tcp", Timeout: time.Until(deadline)}, &mdns.Conn{Conn: stream}, q, false)
 		if err != nil {
 			return nil, fmt.Errorf("querying %s %s: %w", q.Name, mdns.TypeToString[q.Qtype], err)
@@ -61,10 +59,9 @@ func over(stream net.Conn) asking {
 	}
 }
 
-// converse is one question and its answer over one connection, which is closed where ctx ends first. Recursion is
-// desired of a resolver alone (RFC 1035 §4.1.1: the RD bit).
+// converse sends one query and reads its response, closing conn if ctx is done first. recursive sets the RD bit (RFC 1035 §4.1.1).
 func converse(ctx context.Context, client mdns.Client, conn *mdns.Conn, q mdns.Question, recursive bool) (*mdns.Msg, error) {
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the client heeds deadlines alone
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // mdns.Client ignores cancellation
 	query := &mdns.Msg{MsgHdr: mdns.MsgHdr{Id: mdns.Id(), RecursionDesired: recursive}, Question: []mdns.Question{q}}
 	query.SetEdns0(udpSize, false)
 	reply, _, err := client.ExchangeWithConnContext(ctx, query, conn)
@@ -77,7 +74,6 @@ func converse(ctx context.Context, client mdns.Client, conn *mdns.Conn, q mdns.Q
 	return reply, nil
 }
 
-// rcode names an answer's code (RFC 1035 §4.1.1).
 func rcode(reply *mdns.Msg) string {
 	if name := mdns.RcodeToString[reply.Rcode]; name != "" {
 		return name

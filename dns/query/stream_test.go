@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// pipes is a listener whose connections are in memory.
+// pipes is an in-memory net.Listener.
 type pipes struct {
 	dialled chan net.Conn
 	once    sync.Once
@@ -37,7 +37,7 @@ func (p *pipes) Accept() (net.Conn, error) {
 func (p *pipes) Close() error   { p.once.Do(func() { close(p.closed) }); return nil }
 func (p *pipes) Addr() net.Addr { return &net.TCPAddr{} }
 
-// streamTo is a stream to a server that answers by the handler until the test ends.
+// streamTo runs handler until the test ends, and returns a connection to it.
 func streamTo(t *testing.T, handler mdns.HandlerFunc) net.Conn {
 	t.Helper()
 	listener := &pipes{dialled: make(chan net.Conn), closed: make(chan struct{})}
@@ -56,7 +56,7 @@ func streamTo(t *testing.T, handler mdns.HandlerFunc) net.Conn {
 	return near
 }
 
-// zone answers from zone-file text: with the records of the asked type, aliases and records of other names.
+// zone answers from zone file lines, with records of the queried type, CNAMEs, and all records of other names.
 func zone(t *testing.T, authoritative bool, rcode int, records ...string) mdns.HandlerFunc {
 	return func(w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)
@@ -76,7 +76,7 @@ func zone(t *testing.T, authoritative bool, rcode int, records ...string) mdns.H
 
 func TestLookupAddressesOver(t *testing.T) {
 	stream := streamTo(t, zone(t, true, mdns.RcodeSuccess, name+" 30 A 10.1.0.4", name+" 10 AAAA fd00::4"))
-	for range 3 { // the stream serves question after question
+	for range 3 { // the stream is reusable
 		answer, err := query.LookupAddressesOver(t.Context(), stream, name)
 		if err != nil {
 			t.Fatal(err)

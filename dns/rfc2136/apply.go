@@ -13,18 +13,19 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// underWay is how many messages are on their way at once, over the one connection.
+// underWay limits the concurrent messages on the single connection.
 const underWay = 8
 
-// Apply makes each change set true or leaves its name as it was, and asks for it afterwards. Of each, Err is
+// Apply applies each change set atomically and verifies it. Each result's Err is nil or one of:
 //
-//   - a *dns.ConflictError where the zone no longer held what the change was planned on,
-//   - a *dns.OvertakenError where it was made, and another writer has changed the name since,
-//   - a *NotHeldError where the server accepted the change and yet does not hold it,
-//   - an *OutcomeError where no reply came: it may have happened,
-//   - a *RcodeError where the server refused it, or what else kept it from being sent.
+//   - *dns.ConflictError: the zone changed after planning;
+//   - [dns.OvertakenError]: it was applied, and another writer then changed the name;
+//   - *NotStoredError: the server accepted it but does not serve it;
+//   - *UnknownOutcomeError: there was no reply, so it may have been applied;
+//   - *RcodeError: the server refused it;
+//   - the error that prevented sending it.
 //
-// An error of the whole is one of the key, the zone or the connection; then nothing is known of any change set.
+// The returned error concerns the key, zone or connection, and means that every outcome is unknown.
 func (p *Publisher) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
 	zone, err := p.zone("change", zone)
 	if err != nil {
@@ -47,19 +48,19 @@ func (p *Publisher) Apply(ctx context.Context, zone string, sets []dns.ChangeSet
 	return w.outcome(w.write(ctx, sets))
 }
 
-// writer is one call of Apply.
+// writer holds the state of one Apply call.
 type writer struct {
 	*session
 	results []dns.Result
-	items   []*item // by their place in the call; nil: not sendable
+	items   []*item // by change set index; nil if not sent
 
 	mu       sync.Mutex
-	known    *bool        // whether the server knows the key; nil: it was not asked
-	settled  map[int]bool // the places of change sets of which the outcome is known
-	accepted []*item      // what the server said NOERROR to, and was not proven yet
+	known    *bool        // nil until checked
+	settled  map[int]bool // by change set index
+	accepted []*item      // answered with NOERROR, but not yet verified
 }
 
-// write sends change sets as they are encoded, and proves them.
+// write sends change sets as they are encoded, and verifies them.
 func (w *writer) write(ctx context.Context, sets []dns.ChangeSet) error {
 	p := w.packer(nil)
 	err := w.wave(ctx, p, func() {
@@ -79,13 +80,13 @@ func (w *writer) write(ctx context.Context, sets []dns.ChangeSet) error {
 	return err
 }
 
-// packer deals change sets out to messages that have room for a signature.
+// packer returns a batcher that leaves space for the TSIG record.
 func (w *writer) packer(send func([]*item)) *packer {
 	empty := emptySize(w.zone)
 	return &packer{empty: empty, limit: w.room(MaxMessage), size: empty, names: map[string]int{}, send: send}
 }
 
-// wave carries out what feed adds to the packer, several messages at once.
+// wave concurrently sends the change sets that feed adds to the batcher, then verifies them.
 func (w *writer) wave(ctx context.Context, p *packer, feed func()) error {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(underWay)
@@ -99,7 +100,7 @@ func (w *writer) wave(ctx context.Context, p *packer, feed func()) error {
 	return err
 }
 
-// encode makes an item of a change set that needs to be sent and can be.
+// encode encodes a change set, or sets its result if it is empty, invalid or too large.
 func (w *writer) encode(i int, set dns.ChangeSet, empty int) {
 	w.results[i].Name = set.Name
 	it, err := encode(w.zone, i, set)
@@ -116,7 +117,6 @@ func (w *writer) encode(i int, set dns.ChangeSet, empty int) {
 	}
 }
 
-// room is what a message may have before it is signed.
 func (w *writer) room(limit int) int { return limit - tsigRoom(w.key) }
 
 func (w *writer) settle(at int, err error) {
@@ -126,7 +126,7 @@ func (w *writer) settle(at int, err error) {
 	w.settled[at] = true
 }
 
-// outcome is how a call ends: with an error where it could not go on and nothing was done.
+// outcome returns err itself if no change set succeeded. Otherwise it assigns err to the change sets without a result.
 func (w *writer) outcome(err error) ([]dns.Result, error) {
 	if err == nil {
 		return w.results, nil
@@ -147,10 +147,11 @@ func (w *writer) outcome(err error) ([]dns.Result, error) {
 	return w.results, nil
 }
 
-// update sends one message and gives the rcode of its reply. Its error is that there is none, or one that holds for all there are.
+// update sends one message and returns the reply's rcode. An error means that there was no reply, or a failure that affects all change
+// sets.
 func (w *writer) update(ctx context.Context, items []*item) (int, error) {
 	reply, err := w.exchange(ctx, message(w.zone, items))
-	// A server may fail after it has written, too.
+	// SERVFAIL can also occur after the update was written.
 	unknown := errors.Is(err, errLost) || reply != nil && reply.Rcode == mdns.RcodeServerFailure
 	for _, it := range items {
 		it.unknown = unknown
@@ -165,7 +166,7 @@ func (w *writer) update(ctx context.Context, items []*item) (int, error) {
 	return reply.Rcode, w.verdict(ctx, reply)
 }
 
-// verdict is an error where a reply is about the zone or the key, and not about what was to be changed.
+// verdict returns an error if a reply rejects the zone or key rather than a particular change.
 func (w *writer) verdict(ctx context.Context, reply *mdns.Msg) error {
 	switch reply.Rcode {
 	case mdns.RcodeNotImplemented:
@@ -180,9 +181,8 @@ func (w *writer) verdict(ctx context.Context, reply *mdns.Msg) error {
 	return nil
 }
 
-// isKeyKnown tells whether the server answers queries that are signed with the key. Knot DNS says BADKEY also where its
-// ACL does not allow a known key to change one of the names of a message; PowerDNS says an unsigned REFUSED for
-// whatever it does not like of a key.
+// isKeyKnown reports whether the server answers queries signed with the key. Knot DNS also returns BADKEY if its ACL denies a known key
+// one of the names. PowerDNS returns an unsigned REFUSED for any key problem.
 func (w *writer) isKeyKnown(ctx context.Context) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -33,7 +33,7 @@ func TestPublisherKeepsTheContractWithoutTransfers(t *testing.T) {
 
 const ownership = `"v1;tool=quorate;deployment=bank;zone=70a8c851;cluster=use1;hash=0123"`
 
-// owned is a name's address and its ownership, made anew.
+// owned returns a change set that creates an A record and its ownership record.
 func owned(label, ip string) dns.ChangeSet {
 	name := label + "." + origin
 	return dns.ChangeSet{Name: name, Fresh: true, Changes: []dns.Change{
@@ -42,7 +42,7 @@ func owned(label, ip string) dns.ChangeSet {
 	}}
 }
 
-// removed deletes what owned makes.
+// removed undoes createOwnedName.
 func removed(label, ip string) dns.ChangeSet {
 	set := owned(label, ip)
 	set.Fresh = false
@@ -84,7 +84,7 @@ func mustApply(t *testing.T, p dns.Provider, sets ...dns.ChangeSet) {
 	}
 }
 
-// What a change is planned on goes along as prerequisites, before what it does, deletes before adds.
+// Planned values become prerequisites, and deletions precede additions.
 func TestMessage(t *testing.T) {
 	server := startPrimary(t, nil)
 	p := server.publisher()
@@ -138,7 +138,6 @@ func lines(rrs []mdns.RR) []string {
 	return lines
 }
 
-// Two of one name are carried out one after the other, however many messages go at once.
 func TestSameNameTwice(t *testing.T) {
 	server := startPrimary(t, nil)
 	mustApply(t, server.publisher(), owned("a", "10.0.0.1"), owned("b", "10.0.0.2"), removed("a", "10.0.0.1"))
@@ -174,7 +173,7 @@ func TestPacking(t *testing.T) {
 	}
 }
 
-// One large change set goes alone; one that no message can hold says so, and stops nothing else.
+// A large change set gets its own message. One that exceeds any message fails without blocking others.
 func TestLargeChangeSets(t *testing.T) {
 	set := func(label string, n int) dns.ChangeSet {
 		s := owned(label, "10.0.0.1")
@@ -234,7 +233,6 @@ func TestBadChangeSets(t *testing.T) {
 	}
 }
 
-// Conflicts are of the right names, with what was found, among many in one message.
 func TestConflicts(t *testing.T) {
 	server := startPrimary(t, nil)
 	server.hold(

@@ -14,8 +14,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// connection is one over TCP, with many questions under way at once and answers in any
-// order (RFC 7766 §6.2.1.1).
+// connection is a TCP connection with many queries in flight and responses in any order (RFC 7766 §6.2.1.1).
 type connection struct {
 	conn    net.Conn
 	timeout time.Duration
@@ -24,13 +23,13 @@ type connection struct {
 
 	mu      sync.Mutex
 	waiting map[uint16]chan []byte
-	silence *time.Timer // runs while an answer is waited for, anew from each one that comes
-	err     error       // why it ended
+	silence *time.Timer // runs while requests are pending; each response resets it
+	err     error       // why the connection was closed
 	ended   chan struct{}
 }
 
-// newConnection takes over a connection. Servers may carry out one request after the other, so the timeout is not of
-// each, but of the time in which not one of them is answered.
+// newConnection takes ownership of conn. Servers may process requests sequentially, so the timeout applies to the time without any
+// response, not to each request.
 func newConnection(conn net.Conn, timeout time.Duration) *connection {
 	c := &connection{conn: conn, timeout: timeout, waiting: map[uint16]chan []byte{}, ended: make(chan struct{})}
 	c.silence = time.AfterFunc(timeout, func() { c.end(fmt.Errorf("no response within %v", timeout)) })
@@ -39,7 +38,6 @@ func newConnection(conn net.Conn, timeout time.Duration) *connection {
 	return c
 }
 
-// read hands out answers until the connection ends.
 func (c *connection) read() {
 	stream := bufio.NewReaderSize(promptly(c.conn), 1<<16)
 	for {
@@ -54,7 +52,7 @@ func (c *connection) read() {
 	}
 }
 
-// headerLen is the least that a message has, in bytes (RFC 1035 §4.1.1).
+// headerLen is the minimum message size in bytes (RFC 1035 §4.1.1).
 const headerLen = 12
 
 func (c *connection) hand(wire []byte) error {
@@ -72,23 +70,23 @@ func (c *connection) hand(wire []byte) error {
 	if c.silence.Stop(); len(c.waiting) > 0 {
 		c.silence.Reset(c.timeout)
 	}
-	answer <- wire // it has room for one
+	answer <- wire // buffered, so it never blocks
 	return nil
 }
 
-// end closes the connection; what still waits learns why.
+// end closes the connection and fails pending requests with the cause.
 func (c *connection) end(why error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err == nil {
 		c.err = why
 		c.silence.Stop()
-		_ = c.conn.Close() // nothing is left to be written
+		_ = c.conn.Close() // no writes are pending
 		close(c.ended)
 	}
 }
 
-// reserve takes an ID that no other question under way has.
+// reserve returns an unused ID and the channel for its response.
 func (c *connection) reserve() (uint16, chan []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,7 +103,6 @@ func (c *connection) reserve() (uint16, chan []byte) {
 	}
 }
 
-// write sends framed messages, all at once.
 func (c *connection) write(framed []byte) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -116,7 +113,7 @@ func (c *connection) write(framed []byte) error {
 	return err
 }
 
-// wait is the answer. Where the context ends before it comes, it ends: a late answer would find nobody.
+// wait closes the connection if the context is done first, because a late response would have no receiver.
 func (c *connection) wait(ctx context.Context, answer chan []byte) ([]byte, error) {
 	select {
 	case wire := <-answer:
@@ -126,14 +123,14 @@ func (c *connection) wait(ctx context.Context, answer chan []byte) ([]byte, erro
 		c.end(context.Cause(ctx))
 	}
 	select {
-	case wire := <-answer: // it came before the end
+	case wire := <-answer: // it arrived before the connection closed
 		return wire, nil
 	default:
 		return nil, c.err
 	}
 }
 
-// frame is a message as TCP carries it (RFC 1035 §4.2.2).
+// frame appends a length-prefixed message (RFC 1035 §4.2.2).
 func frame(framed, wire []byte) []byte {
 	framed = binary.BigEndian.AppendUint16(framed, uint16(len(wire)))
 	return append(framed, wire...)

@@ -58,7 +58,7 @@ func TestSignatures(t *testing.T) {
 		{name: "NOTZONE", script: always(fault{rcode: mdns.RcodeNotZone})},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { // so that clocks differ by exactly as much as they should
+			synctest.Test(t, func(t *testing.T) { // virtual time makes the clock skew exact
 				server := newPrimary(t, test.script)
 				config := []func(*rfc2136.Config){server.inMemory}
 				if test.config != nil {
@@ -92,7 +92,7 @@ func TestServerAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = taken.Close() }()
-	nobody := taken.LocalAddr().String() // where no other test can begin to listen meanwhile
+	nobody := taken.LocalAddr().String() // no other test can start listening here
 	p, err := rfc2136.Open(rfc2136.Config{Server: nobody})
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +106,6 @@ func TestServerAway(t *testing.T) {
 	}
 }
 
-// A server that does not answer is not waited for beyond the context.
 func TestSilence(t *testing.T) {
 	server := startPrimary(t, func(int, *mdns.Msg) fault { return fault{silent: true} })
 	for name, call := range map[string]func(context.Context, *rfc2136.Publisher) error{
@@ -131,7 +130,7 @@ func TestSilence(t *testing.T) {
 	}
 }
 
-// A server that carries out one request after the other, slowly, is not given up while it answers.
+// The server processes requests sequentially, each just within the timeout.
 func TestSlowServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = 10 * time.Second

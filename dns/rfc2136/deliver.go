@@ -8,28 +8,27 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// delivery is change sets that began as one message, until the outcome of each is known.
+// delivery tracks the change sets of one message until each has a result.
 //
-// A server fails with a whole message for one change set that it cannot take, and with every message while it is busy. So one that it fails
-// with again goes in halves from then on: at once where it takes others meanwhile; otherwise after a pause, and in few parts.
+// SERVFAIL can mean one bad change set or a busy server. A message that fails repeatedly is bisected: immediately if the server accepts
+// other messages, otherwise after a backoff and into few parts.
 type delivery struct {
 	*writer
-	attempt int       // from 1; between two is a pause
-	parts   [][]*item // messages to be sent now
-	waiting [][]*item // messages to be sent after the pause
-	why     answer    // what the last of these met
+	attempt int       // starts at 1
+	parts   [][]*item // messages to send now
+	waiting [][]*item // messages to send after the backoff
+	why     answer
 }
 
-// answer is what a message met: an rcode, or that no reply came.
+// answer is a reply's rcode, or an error.
 type answer struct {
 	rcode int
 	err   error
 }
 
-// wholeAttempts is how often a message is sent as it is, where the server fails with it.
 const wholeAttempts = 2
 
-// carryOut sends change sets until the outcome of each is known. Its error is one that holds for all there are.
+// carryOut sends change sets until each has a result. An error affects all change sets.
 func (w *writer) carryOut(ctx context.Context, items []*item) error {
 	d := &delivery{writer: w, parts: [][]*item{items}}
 	for d.attempt = 1; len(d.parts) > 0; d.attempt++ {
@@ -58,7 +57,7 @@ func (d *delivery) round(ctx context.Context) error {
 	for i, a := range d.sendAll(ctx, parts) {
 		switch {
 		case a.err != nil && (!passing(a.err) || ctx.Err() != nil):
-			fatal = a.err // what the server took of the others has to be proven all the same
+			fatal = a.err // continue, because accepted parts must still be verified
 		case a.err != nil:
 			d.unanswered(parts[i], a)
 		case a.rcode == mdns.RcodeServerFailure:
@@ -91,14 +90,13 @@ func (d *delivery) sendAll(ctx context.Context, parts [][]*item) []answer {
 			return nil
 		})
 	}
-	_ = group.Wait() // none gives an error
+	_ = group.Wait() // never fails
 	return answers
 }
 
-// isLast tells that nothing is waited for any more.
 func (d *delivery) isLast() bool { return d.attempt >= d.p.cfg.Attempts }
 
-// unanswered has a part wait for the server to be back.
+// unanswered schedules a retry, or fails the part after the last attempt.
 func (d *delivery) unanswered(part []*item, a answer) {
 	if !d.isLast() {
 		d.waiting, d.why = append(d.waiting, part), a
@@ -113,7 +111,7 @@ func (d *delivery) unanswered(part []*item, a answer) {
 	}
 }
 
-// divide says how a part that the server fails with is sent again. In the end it may yet take each change set alone.
+// divide decides how to retry a part after SERVFAIL. On the last attempt, each change set is sent alone.
 func (d *delivery) divide(part []*item, works, few bool) {
 	switch {
 	case d.isLast() && len(part) == 1:
@@ -133,7 +131,7 @@ func halves(items []*item) [][]*item {
 	return slices.Collect(slices.Chunk(items, (len(items)+1)/2))
 }
 
-// rest pauses, and then leaves out what an attempt without reply has made true all the same.
+// rest waits, then requeues the change sets, except those that an unanswered attempt has already applied.
 func (d *delivery) rest(ctx context.Context) error {
 	items := slices.Concat(d.waiting...)
 	d.p.cfg.Log.WarnContext(ctx, "retrying DNS update", "server", d.p.cfg.Server, "zone", d.zone,

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// failing is a server that fails with every message about one of these names; it notes of the others after how many
-// pauses each was written.
+// failing starts a server that returns SERVFAIL for messages with any of these labels. For other names, it records the number of backoffs
+// before each was written.
 func failing(t *testing.T, labels ...string) (p *rfc2136.Publisher, paused *atomic.Int32, written map[string]int32) {
 	paused, written = new(atomic.Int32), map[string]int32{}
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
@@ -40,7 +40,7 @@ func failing(t *testing.T, labels ...string) (p *rfc2136.Publisher, paused *atom
 	return p, paused, written
 }
 
-// A name that the server always fails with keeps the others of its message waiting for a moment, and not for as long as it is tried itself.
+// Other names in the message wait for a few backoffs, not for all retries.
 func TestFailingNameHoldsUpNoOther(t *testing.T) {
 	for n, labels := range map[int][]string{2: {"bank-1"}, 3: {"bank-0"}, 50: {"bank-17"}, 51: {"bank-3", "bank-45"}} {
 		p, paused, written := failing(t, labels...)
@@ -59,7 +59,6 @@ func TestFailingNameHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-// A server that is busy for all gets few messages between two pauses, however many names there are.
 func TestBusyServerIsNotFlooded(t *testing.T) {
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
 		if m.Opcode == mdns.OpcodeUpdate {

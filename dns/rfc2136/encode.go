@@ -10,21 +10,21 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// item is a change set on its way.
+// item is a change set as UPDATE records, with its delivery state.
 type item struct {
-	at      int // its place in the call
+	at      int // position in the Apply call
 	name    string
 	fresh   bool
-	changes []dns.Change // canonical names, values as a server prints them
+	changes []dns.Change // with canonical names and values
 
 	prerequisites, deletes, adds []mdns.RR
-	size                         int // the most that it adds to a message, in bytes
+	size                         int // upper bound of its size in a message, in bytes
 
-	unknown bool // it was sent last, and the outcome is not known
-	lost    bool // an outcome was not known once: the zone may hold it already
+	unknown bool // the outcome of the last attempt is unknown
+	lost    bool // the outcome of some attempt is unknown
 }
 
-// encode makes records of a change set. Its names must be the set's own and that of its ownership record, inside the zone.
+// encode rejects changes that are outside the zone, or to names other than the set's own and its ownership record's.
 func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 	it := &item{at: at, name: dns.Canonical(set.Name), fresh: set.Fresh}
 	for _, c := range set.Changes {
@@ -47,7 +47,7 @@ func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 	return it, nil
 }
 
-// add turns one change into prerequisites (RFC 2136 §2.4), deletes and adds (§2.5).
+// add turns a change into prerequisites (RFC 2136 §2.4), deletions and additions (§2.5).
 func (it *item) add(c dns.Change) error {
 	if c.TTL < 0 || c.TTL > math.MaxInt32 {
 		return fmt.Errorf("internal error: the DNS change for %s %s has TTL %ds, which is out of range (RFC 2181 §8). Report this bug "+
@@ -84,11 +84,11 @@ func (it *item) add(c dns.Change) error {
 	return nil
 }
 
-// mustBeAbsent makes the set's absence a prerequisite, and that of an alias beside it: adds there would be
-// ignored without a word (RFC 2136 §3.4.2.2).
+// mustBeAbsent requires that neither the set nor a CNAME exists at the name. With a CNAME, additions would be silently ignored (RFC 2136
+// §3.4.2.2).
 func (it *item) mustBeAbsent(name string, code uint16) {
 	if it.fresh && name == it.name {
-		return // nothing at all may be there
+		return // the whole name is already required to be absent
 	}
 	for _, code := range []uint16{code, mdns.TypeCNAME} {
 		same := func(rr mdns.RR) bool { return rr.Header().Name == name && rr.Header().Rrtype == code }
@@ -98,12 +98,12 @@ func (it *item) mustBeAbsent(name string, code uint16) {
 	}
 }
 
-// absent is the prerequisite that a set, or with type ANY a name, does not exist (RFC 2136 §2.4.3, §2.4.5).
+// absent requires that a set, or with type ANY a name, does not exist (RFC 2136 §2.4.3, §2.4.5).
 func absent(name string, code uint16) mdns.RR {
 	return &mdns.ANY{Hdr: mdns.RR_Header{Name: name, Rrtype: code, Class: mdns.ClassNONE}}
 }
 
-// message is one UPDATE of several change sets; all happen, or none.
+// message combines change sets into one atomic UPDATE.
 func message(zone string, items []*item) *mdns.Msg {
 	m := new(mdns.Msg)
 	m.SetUpdate(zone)
@@ -118,8 +118,8 @@ func message(zone string, items []*item) *mdns.Msg {
 	return m
 }
 
-// expectation is an UPDATE that changes nothing, and succeeds where the zone holds what the change sets leave, and
-// speaks for their names: no delegation and no DNAME hides them.
+// expectation returns an UPDATE with only prerequisites. It succeeds if the change sets are applied and no delegation or DNAME hides
+// their names.
 func expectation(zone string, items []*item) *mdns.Msg {
 	m := new(mdns.Msg)
 	m.SetUpdate(zone)
@@ -147,27 +147,25 @@ func expectation(zone string, items []*item) *mdns.Msg {
 	return m
 }
 
-// packedSize is the size of a change set in a message of its own. Among others it takes no more, since names that
-// were there before are compressed.
+// packedSize returns the size of a change set in its own message. Name compression makes this an upper bound in a shared message.
 func packedSize(zone string, it *item) int {
 	return message(zone, []*item{it}).Len() - emptySize(zone)
 }
 
 func emptySize(zone string) int { return message(zone, nil).Len() }
 
-// packer deals change sets out to messages of at most limit bytes, in their order; one that is larger goes alone.
+// packer packs change sets, in order, into messages of at most limit bytes. A larger change set is sent alone.
 type packer struct {
 	empty, limit int
 	send         func([]*item)
 
 	batch []*item
 	size  int
-	again []*item        // of names that were sent before
-	names map[string]int // → how many change sets there were
+	again []*item // change sets whose name was already sent
+	names map[string]int
 }
 
-// add takes a change set. What is sent at once may be carried out in any order, so a second one of a
-// name has to wait.
+// add defers a second change set for the same name, because concurrent messages can be processed in any order.
 func (p *packer) add(it *item) {
 	if p.names[it.name]++; p.names[it.name] > 1 {
 		p.again = append(p.again, it)
@@ -187,7 +185,7 @@ func (p *packer) flush() {
 	p.batch, p.size = nil, p.empty
 }
 
-// waiting are the change sets that had to wait, to be added anew.
+// waiting returns the deferred change sets, which the caller must add again.
 func (p *packer) waiting() []*item {
 	again := p.again
 	p.again, p.names = nil, map[string]int{}

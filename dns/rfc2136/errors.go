@@ -7,19 +7,18 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// RcodeError is a reply other than NOERROR (RFC 1035 §4.1.1, RFC 2136 §2.2). Of conflicts, the
-// publisher makes a *dns.ConflictError instead.
+// RcodeError is a reply other than NOERROR (RFC 1035 §4.1.1, RFC 2136 §2.2). Failed prerequisites become a *dns.ConflictError instead.
 type RcodeError struct {
 	Server string // host:port
 	Zone   string
-	Verb   string // what was attempted: "update", "transfer", "query"
-	Key    string // what it was signed with: "key …", or "no key"
+	Verb   string // "update", "transfer" or "query"
+	Key    string // "key NAME" or "no key"
 	Rcode  int
-	// Unsigned: the reply is not signed, as the server does not take the request's signature.
+	// Unsigned means that the reply is unsigned because the server rejected the request's signature.
 	Unsigned bool
 }
 
-// Error tells what was attempted, the rcode, and what mends it.
+// Error returns the operation, the rcode and a hint.
 func (e *RcodeError) Error() string {
 	return fmt.Sprintf("DNS server %s rejected the %s of zone %s (signed with %s) with %s: %s", e.Server, e.Verb, e.Zone, e.Key,
 		rcodeName(e.Rcode), e.advice())
@@ -83,18 +82,18 @@ func rcodeName(code int) string {
 	return fmt.Sprintf("RCODE%d", code)
 }
 
-// TSIGError is a signature that one side did not take (RFC 8945 §3, §5.2).
+// TSIGError is a signature that the server or the client rejected (RFC 8945 §3, §5.2).
 type TSIGError struct {
 	Server string // host:port
-	Key    string // its name
+	Key    string // key name
 	Code   int    // 16 BADSIG, 17 BADKEY, 18 BADTIME, 22 BADTRUNC
-	// Skew is how far the server's clock is ahead of this machine's, for BADTIME; 0: it did not tell.
+	// Skew is how far the server's clock is ahead of the local one, for BADTIME. It is 0 if unknown.
 	Skew time.Duration
-	// Known, for BADKEY: the server answers other messages that are signed with this key.
+	// Known is set for BADKEY if the server accepts other messages signed with this key.
 	Known bool
 }
 
-// Error tells what does not fit, and what mends it.
+// Error returns the TSIG error and a hint.
 func (e *TSIGError) Error() string {
 	return fmt.Sprintf("TSIG authentication to DNS server %s with key %s failed: %s", e.Server, e.Key, e.advice())
 }
@@ -129,24 +128,24 @@ func (e *TSIGError) skew() string {
 	return fmt.Sprintf("the local clock and the server's clock differ by more than %d seconds", fudge)
 }
 
-// OutcomeError says that it is not known whether a change was made: no reply came. Read the zone again.
+// OutcomeError reports that an update got no reply and may have been applied. Read the zone again.
 type OutcomeError struct{ Err error }
 
-// Error says so.
+// Error implements error.
 func (e *OutcomeError) Error() string {
 	return fmt.Sprintf("the DNS update may or may not have been applied: %v. Check the DNS records on the server", e.Err)
 }
 
-// Unwrap is why no reply came.
+// Unwrap returns why there was no reply.
 func (e *OutcomeError) Unwrap() error { return e.Err }
 
-// NotHeldError says that the server accepted a change and yet does not hold it.
+// NotHeldError reports that the server accepted a change but does not serve it.
 type NotHeldError struct {
 	Name, Type  string
-	Want, Found []string // as a server prints them; the found ones with their type where it is another
+	Want, Found []string // in presentation form; found values of another type are prefixed with it
 }
 
-// Error names the set, and what the server holds instead.
+// Error returns the record set with its actual and expected values.
 func (e *NotHeldError) Error() string {
 	return fmt.Sprintf("%s %s: the server accepted the update (NOERROR), but returns %s instead of %s. Check for a conflicting DNS "+
 		"record such as a CNAME, or for a concurrent update by another client", e.Name, e.Type, listed(e.Found), listed(e.Want))

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// explain finds the change sets that a message was refused for, so that the others are not kept back. It gives the
-// messages to be sent instead.
+// explain finds the change sets that caused a message to be rejected, so that they do not block the others. It returns the messages to
+// send instead.
 func (w *writer) explain(ctx context.Context, items []*item, rcode int) ([][]*item, error) {
 	conflict := rcode == mdns.RcodeYXDomain || rcode == mdns.RcodeYXRrset || rcode == mdns.RcodeNXRrset
 	switch {
@@ -34,13 +34,13 @@ func (w *writer) explain(ctx context.Context, items []*item, rcode int) ([][]*it
 	var others []*item
 	for _, it := range items {
 		if it.conflict(held) != nil {
-			parts = append(parts, []*item{it}) // the server's word counts, not ours
+			parts = append(parts, []*item{it}) // let the server confirm the conflict
 		} else {
 			others = append(others, it)
 		}
 	}
 	switch {
-	case len(parts) == 0: // what stands in the way does not show by queries
+	case len(parts) == 0: // queries do not show the conflict
 		return halves(items), nil
 	case len(others) > 0:
 		parts = append(parts, others)
@@ -48,8 +48,7 @@ func (w *writer) explain(ctx context.Context, items []*item, rcode int) ([][]*it
 	return parts, nil
 }
 
-// conflict tells what the zone holds instead, unless it is what an earlier attempt of ours, whose
-// reply was lost, has made true.
+// conflict reports a conflict with the zone's actual values, or success if they result from our own unanswered attempt.
 func (w *writer) conflict(ctx context.Context, it *item, rcode int) error {
 	held, err := w.lookup(ctx, []*item{it})
 	if err != nil {
@@ -67,8 +66,8 @@ func (w *writer) conflict(ctx context.Context, it *item, rcode int) error {
 	return nil
 }
 
-// notYetTrue are the change sets that an attempt without reply did not make true, as far as one question each can tell:
-// a deletion below a wildcard is sent again, and found to be made where the server then refuses it.
+// notYetTrue drops the change sets that an unanswered attempt has applied, as far as one query per change shows. A deletion below a
+// wildcard is sent again, and recognised as applied when the server rejects it.
 func (w *writer) notYetTrue(ctx context.Context, items []*item) ([]*item, error) {
 	if !slices.ContainsFunc(items, func(it *item) bool { return it.unknown }) {
 		return items, nil
@@ -88,7 +87,7 @@ func (w *writer) notYetTrue(ctx context.Context, items []*item) ([]*item, error)
 	return left, nil
 }
 
-// lookup asks for every set that the change sets are about, and for whatever is at fresh names.
+// lookup queries every changed record set, and ANY at fresh names.
 func (w *writer) lookup(ctx context.Context, items []*item) (holding, error) {
 	questions := questionsOf(items)
 	for _, it := range items {

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// Knot DNS refuses a message with BADKEY where its ACL does not allow one of the names: that one is told apart.
+// Knot DNS rejects a whole message with BADKEY if its ACL denies one name. Only that name must fail.
 func TestKeyNotAllowedForAName(t *testing.T) {
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
 		denied := func(rr mdns.RR) bool { return strings.HasPrefix(rr.Header().Name, "bank-3.") }
@@ -28,7 +28,6 @@ func TestKeyNotAllowedForAName(t *testing.T) {
 	}
 }
 
-// What a server does badly, and how each ends.
 func TestServerFaults(t *testing.T) {
 	first := func(f fault) func(int, *mdns.Msg) fault {
 		return func(n int, m *mdns.Msg) fault {
@@ -38,7 +37,7 @@ func TestServerFaults(t *testing.T) {
 			return fault{}
 		}
 	}
-	large := func(_ int, m *mdns.Msg) fault { // as Knot DNS does where one of a bulk fails
+	large := func(_ int, m *mdns.Msg) fault { // like Knot DNS when one update in a batch fails
 		if m.Opcode == mdns.OpcodeUpdate && len(m.Ns) > 2 {
 			return fault{rcode: mdns.RcodeServerFailure}
 		}
@@ -72,8 +71,7 @@ func TestServerFaults(t *testing.T) {
 	}
 }
 
-// A retry that meets what the lost attempt made, in the moment after it was looked for, is a success; the same
-// records made by somebody else are a conflict.
+// If the unanswered attempt is applied just before the retry, the retry succeeds. The same records from another writer are a conflict.
 func TestRetryMeetsOwnSuccess(t *testing.T) {
 	var server *primary
 	late := []string{"_owner.a.contract.example.com. 10 IN TXT " + ownership, "a.contract.example.com. 10 IN A 10.0.0.1"}
@@ -81,7 +79,7 @@ func TestRetryMeetsOwnSuccess(t *testing.T) {
 		switch {
 		case m.Opcode == mdns.OpcodeUpdate && n == 1:
 			return fault{cut: true}
-		case m.Opcode == mdns.OpcodeUpdate && n == 2: // the first one is carried out only now
+		case m.Opcode == mdns.OpcodeUpdate && n == 2: // the first update is applied only now
 			for _, line := range late {
 				rr, _ := mdns.NewRR(line)
 				server.put(rr)
@@ -107,7 +105,6 @@ func TestOutcomeUnknown(t *testing.T) {
 	}
 }
 
-// NOERROR is believed only once the server holds it.
 func TestAcceptedButNotHeld(t *testing.T) {
 	var said strings.Builder
 	for _, test := range []struct {
@@ -144,10 +141,10 @@ func TestAcceptedButNotHeld(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-not-held.golden")
 }
 
-// A name that is gone may be answered by a wildcard above it: that is no failure to delete it.
+// A wildcard answer for a deleted name does not mean that the deletion failed.
 func TestDeleteBelowAWildcard(t *testing.T) {
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
-		if m.Opcode == mdns.OpcodeUpdate { // b stays
+		if m.Opcode == mdns.OpcodeUpdate { // b is not deleted
 			m.Ns = slices.DeleteFunc(m.Ns, func(rr mdns.RR) bool { return rr.Header().Name == "b.usw1."+origin })
 		}
 		return fault{}
@@ -163,7 +160,6 @@ func TestDeleteBelowAWildcard(t *testing.T) {
 	}
 }
 
-// The same where the reply was lost, whatever the wildcard holds.
 func TestLostDeleteBelowAWildcard(t *testing.T) {
 	for _, ip := range []string{"10.9.9.9", "10.0.0.1"} {
 		lose := false
@@ -183,8 +179,7 @@ func TestLostDeleteBelowAWildcard(t *testing.T) {
 	}
 }
 
-// Another writer that changes a name between our change and its proof was there, too: that is no fault of the server, and no
-// conflict, where nothing was made.
+// This is neither a server fault nor a conflict, because our change was applied.
 func TestOvertakenBeforeTheProof(t *testing.T) {
 	var server *primary
 	server = startPrimary(t, func(_ int, m *mdns.Msg) fault {
@@ -209,7 +204,6 @@ func TestOvertakenBeforeTheProof(t *testing.T) {
 	}
 }
 
-// A name that was delegated away is a conflict of its own, and keeps no other back.
 func TestDelegatedAway(t *testing.T) {
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
 		if m.Opcode != mdns.OpcodeQuery || !strings.HasSuffix(m.Question[0].Name, "bank-1.use1."+origin) {
@@ -230,8 +224,7 @@ func TestDelegatedAway(t *testing.T) {
 	}
 }
 
-// Of many changes the server is told what it should hold: few questions are left, and what it left out, or made
-// otherwise, is found all the same.
+// Verification with prerequisites needs few queries, and still detects dropped or altered records.
 func TestProofOfMany(t *testing.T) {
 	for name, test := range map[string]struct {
 		change  func(m *mdns.Msg)

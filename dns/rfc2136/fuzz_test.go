@@ -15,7 +15,7 @@ import (
 
 const fuzzSecret = "NWYkDX+E8dIEeaRxccdGV9kVM7YuCgatLDSlTFjCPOg="
 
-// Key files of any content are read or refused, and a secret in them is never in what is said.
+// Parsing never panics, and no error or warning includes the secret.
 func FuzzKeyFile(f *testing.F) {
 	for _, text := range []string{
 		`key "q" { algorithm hmac-sha256; secret "` + fuzzSecret + `"; };`,
@@ -52,7 +52,7 @@ func fuzzKey(t testing.TB) Key {
 	return key
 }
 
-// fuzzMessages are a signed reply, an unsigned one, and one with a broken count.
+// fuzzMessages returns unsigned, signed and malformed replies.
 func fuzzMessages(t testing.TB) [][]byte {
 	var all [][]byte
 	m := new(mdns.Msg)
@@ -80,7 +80,7 @@ func fuzzMessages(t testing.TB) [][]byte {
 	return append(all, plain, signed, broken, []byte{}, make([]byte, 12))
 }
 
-// No message is verified but those that were signed, and none makes a crash.
+// A reply to another request never passes verification or causes a panic.
 func FuzzReply(f *testing.F) {
 	for _, wire := range fuzzMessages(f) {
 		f.Add(wire)
@@ -89,7 +89,7 @@ func FuzzReply(f *testing.F) {
 		c := chain{key: fuzzKey(t), now: func() time.Time { return time.Unix(1e9, 0) }, mac: "010203"}
 		before := hex.EncodeToString(wire)
 		m := new(mdns.Msg)
-		if m.Unpack(wire) != nil || m.Rcode == mdns.RcodeNotAuth { // which is believed without a signature as well
+		if m.Unpack(wire) != nil || m.Rcode == mdns.RcodeNotAuth { // NOTAUTH is also accepted unsigned
 			return
 		}
 		if signed, err := c.verify(wire, m); err == nil || signed {
@@ -101,7 +101,7 @@ func FuzzReply(f *testing.F) {
 	})
 }
 
-// A stream is a whole zone or an error.
+// A stream yields a whole zone or an error.
 func FuzzTransfer(f *testing.F) {
 	var whole []byte
 	for _, wire := range fuzzMessages(f) {

@@ -18,7 +18,7 @@ const (
 	guideRev  = "1.10.in-addr.arpa."
 )
 
-// block is the nth indented block of the guide's section whose heading begins so, without its indent.
+// block returns the nth indented block, unindented, of the section whose heading starts with heading.
 func block(t *testing.T, heading string, n int) string {
 	t.Helper()
 	text, err := os.ReadFile(guide)
@@ -50,7 +50,7 @@ func block(t *testing.T, heading string, n int) string {
 	return out.String()
 }
 
-// guided is the configuration of the guide, word for word but for paths and the secret.
+// guided returns the guide's configuration verbatim, except for paths and the secret.
 func guided(t *testing.T, kind servers.Kind) servers.Config {
 	cfg := servers.Config{
 		Zone: guideZone, Reverse: []string{guideRev}, Key: servers.NewKey("quorate-bank.", "hmac-sha256"),
@@ -80,10 +80,8 @@ func guided(t *testing.T, kind servers.Kind) servers.Config {
 	return cfg
 }
 
-// fromLoopback lets updates come from where the tests are.
 func fromLoopback(text string) string { return strings.ReplaceAll(text, "10.0.0.0/8", "127.0.0.0/8") }
 
-// The guide's configurations start, and give the key exactly the rights that they are said to give.
 func TestGuideGivesTheRightsThatAreNeeded(t *testing.T) {
 	servers.Needed(t)
 	for _, kind := range servers.Updatable() {
@@ -98,12 +96,12 @@ func TestGuideGivesTheRightsThatAreNeeded(t *testing.T) {
 	}
 }
 
-// PowerDNS takes unsigned updates of every zone without a key of its own, from where its configuration says.
+// PowerDNS accepts unsigned updates from the configured addresses for any zone without its own key.
 func TestGuideOpensNoOtherZone(t *testing.T) {
 	servers.Needed(t)
 	cfg := guided(t, servers.PowerDNS)
 	cfg.Statements = func(string) string {
-		return fromLoopback(block(t, "PowerDNS", 0)) + "zone-cache-refresh-interval=0\n" // for a zone that is made meanwhile
+		return fromLoopback(block(t, "PowerDNS", 0)) + "zone-cache-refresh-interval=0\n" // the zone is created while the server runs
 	}
 	c := &cell{T: t, Primary: servers.Start(t, servers.PowerDNS, cfg)}
 	metadata(t, c.Primary)
@@ -117,7 +115,6 @@ func TestGuideOpensNoOtherZone(t *testing.T) {
 	}
 }
 
-// metadata runs the commands of the guide, for each zone.
 func metadata(t *testing.T, p *servers.Primary) {
 	t.Helper()
 	c := &cell{T: t, Primary: p}
@@ -182,7 +179,6 @@ func oneResult(results []dns.Result, err error) error {
 	return results[0].Err
 }
 
-// Both forms of a key file that the guide tells of are read.
 func TestKeysAsServersMakeThem(t *testing.T) {
 	servers.Needed(t)
 	var c cell

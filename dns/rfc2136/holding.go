@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// holds is what the server answers.
 func (w *writer) holds(ctx context.Context, questions []mdns.Question) (holding, error) {
 	replies, err := w.ask(ctx, questions)
 	held := holding{sets{}, map[string]string{}}
@@ -22,13 +21,13 @@ func (w *writer) holds(ctx context.Context, questions []mdns.Question) (holding,
 	return held, err
 }
 
-// holding is what a server holds at names.
+// holding holds the records that a server returned.
 type holding struct {
 	sets sets
-	away map[string]string // by name, where the server does not speak for it: the delegation that it tells of, if any
+	away map[string]string // name → description of the referral or non-authoritative response
 }
 
-// add takes up an answer. One without authority is a referral (RFC 1034 §4.3.2), or proves nothing.
+// add records a reply. A non-authoritative one is a referral (RFC 1034 §4.3.2) or proves nothing.
 func (h holding) add(name string, reply *mdns.Msg) {
 	if !reply.Authoritative {
 		h.away[dns.Canonical(name)] = "a non-authoritative response"
@@ -42,7 +41,7 @@ func (h holding) add(name string, reply *mdns.Msg) {
 	h.sets.addOwn(name, reply)
 }
 
-// values are those of a set, sorted.
+// values returns a set's sorted values.
 func (h holding) values(name string, rtype dns.Type) []string {
 	if set := h.sets[setKey{name, rtype}]; set != nil {
 		return set.Values
@@ -50,7 +49,7 @@ func (h holding) values(name string, rtype dns.Type) []string {
 	return nil
 }
 
-// instead is what is where a set should be: its values, an alias, a delegation.
+// instead returns a set's values, or the delegation or CNAME in its place.
 func (h holding) instead(c dns.Change) []string {
 	if away := h.away[c.Name]; away != "" {
 		return []string{away}
@@ -61,7 +60,7 @@ func (h holding) instead(c dns.Change) []string {
 	return h.values(c.Name, c.Type)
 }
 
-// missing tells what is there instead of what a change makes; nil: the change is true.
+// missing returns an error unless the results match the change's values and TTL.
 func (h holding) missing(c dns.Change) error {
 	found := h.instead(c)
 	if len(c.After) == 0 && h.away[c.Name] == "" {
@@ -80,8 +79,8 @@ func (h holding) missing(c dns.Change) error {
 	return nil
 }
 
-// overtaken is of a change set that was made, and then changed by another writer before it was proven: the ownership records a state
-// that was neither before nor after. The records themselves do not tell that from a wildcard or a policy of the server.
+// overtaken detects a write between our update and its verification: the ownership record has neither its old nor its new value. Other
+// records could also differ because of a wildcard or a server policy.
 func (it *item) overtaken(held holding) *dns.OvertakenError {
 	for _, c := range it.changes {
 		found := held.values(c.Name, c.Type)
@@ -92,7 +91,7 @@ func (it *item) overtaken(held holding) *dns.OvertakenError {
 	return nil
 }
 
-// conflict is the first change that the zone is no longer as it was planned on.
+// conflict returns the first change whose prerequisite does not match the results.
 func (it *item) conflict(held holding) *dns.ConflictError {
 	for _, c := range it.changes {
 		if found := held.instead(c); !slices.Equal(found, c.Before) {
@@ -117,10 +116,9 @@ func typed(rtype dns.Type, values []string) []string {
 	return texts
 }
 
-// synthesized are the sets that a wildcard makes up for names without any (RFC 4592 §2.2.1): the answers look the same,
-// and whoever plans on them finds somebody's records at names that are free. What a wildcard answers for a missing name
-// it answers for everything below that as well, but for nothing below a name that exists, or below an asterisk there
-// (§2.2.2, §3.3.1).
+// synthesized finds the sets that are synthesised from a wildcard (RFC 4592 §2.2.1), which would make unused names look taken. It probes
+// x.*.<name>: a wildcard that matches a missing name also matches everything below it, but nothing below an existing name or its own
+// wildcard (§2.2.2, §3.3.1).
 func (s *session) synthesized(ctx context.Context, found []dns.RecordSet) (map[setKey]bool, error) {
 	var asked []dns.RecordSet
 	var questions []mdns.Question
@@ -128,7 +126,7 @@ func (s *session) synthesized(ctx context.Context, found []dns.RecordSet) (map[s
 		code, ok := typeCode(set.Type)
 		below := "x.*." + set.Name
 		_, fits := mdns.IsDomainName(below)
-		// which tell of the name that they stand at
+		// NS, DNAME and SOA records always belong to their own name.
 		if ok && fits && !slices.Contains([]uint16{mdns.TypeNS, mdns.TypeDNAME, mdns.TypeSOA}, code) {
 			asked = append(asked, set)
 			questions = append(questions, mdns.Question{Name: below, Qtype: code, Qclass: mdns.ClassINET})

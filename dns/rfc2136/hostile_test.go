@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// A signature that is shorter than its algorithm's, or of another key though of the same secret, is not believed.
 func TestOddSignatures(t *testing.T) {
 	truncated := func(wire []byte) []byte {
 		m := new(mdns.Msg)
@@ -44,7 +43,6 @@ func TestOddSignatures(t *testing.T) {
 	}
 }
 
-// What a wildcard answers is not what was to be written, though it was accepted.
 func TestReplacedBelowAWildcard(t *testing.T) {
 	server := startPrimary(t, nil)
 	p := server.publisher()
@@ -54,7 +52,7 @@ func TestReplacedBelowAWildcard(t *testing.T) {
 		m.Ns = slices.DeleteFunc(m.Ns, func(rr mdns.RR) bool {
 			return rr.Header().Class == mdns.ClassINET && m.Opcode == mdns.OpcodeUpdate
 		})
-		if m.Opcode == mdns.OpcodeUpdate { // a policy that takes away and lets nothing in
+		if m.Opcode == mdns.OpcodeUpdate { // a policy that allows deletions and drops additions
 			m.Ns = append(m.Ns, &mdns.ANY{Hdr: mdns.RR_Header{Name: "_owner.a.usw1." + origin, Rrtype: mdns.TypeTXT, Class: mdns.ClassANY}})
 		}
 		return fault{}
@@ -69,7 +67,6 @@ func TestReplacedBelowAWildcard(t *testing.T) {
 	}
 }
 
-// Change sets that are large, but not alone too large, are packed up to the limit and not above.
 func TestPackingOfLargeChangeSets(t *testing.T) {
 	var sets []dns.ChangeSet
 	for i := range 8 {
@@ -86,8 +83,8 @@ func TestPackingOfLargeChangeSets(t *testing.T) {
 	}
 }
 
-// TestPartialApplyIsFinished: whatever becomes of messages and replies, no name ever parts from its ownership, and planning anew does
-// precisely what is left.
+// Whichever messages or replies are lost, a name and its ownership record stay consistent, and the next plan has exactly the remaining
+// changes.
 func TestPartialApplyIsFinished(t *testing.T) {
 	w := dns.Wanted{Deployment: "bank", Zone: origin, Places: []string{"bank", "use1"}}
 	for i := range 400 {
@@ -125,14 +122,14 @@ func TestPartialApplyIsFinished(t *testing.T) {
 		if round > len(faults) {
 			t.Fatalf("after %d rounds %d names are left", round, len(plan.Sets))
 		}
-		_, _ = p.Apply(t.Context(), origin, plan.Sets) // whatever it says, the zone counts
+		_, _ = p.Apply(t.Context(), origin, plan.Sets) // only the zone's final state matters
 	}
 	if got := server.holds("bank-7.use1." + origin); len(got) != 1 || !strings.HasSuffix(got[0], "192.0.2.7") {
 		t.Errorf("an unowned record changed to %v", got)
 	}
 }
 
-// planned is what is left to do; every change in it is of a name with its ownership.
+// planned plans the remaining changes, and checks that each creates both a name and its ownership record.
 func planned(t *testing.T, p *rfc2136.Publisher, w dns.Wanted) dns.Reconciliation {
 	t.Helper()
 	actual, err := p.Read(t.Context(), origin, w.OwnerNames())
@@ -151,7 +148,6 @@ func planned(t *testing.T, p *rfc2136.Publisher, w dns.Wanted) dns.Reconciliatio
 	return plan
 }
 
-// TestKeyFilesOfOtherHands: as editors and shells of other systems leave them.
 func TestKeyFilesOfOtherHands(t *testing.T) {
 	const bind, knot = "key \"quorate-key\" { algorithm hmac-sha256; secret \"" + secret +
 		"\"; };", "key:\n  - id: quorate-key\n    algorithm: hmac-sha256\n    secret: " + secret + "\n"

@@ -2,7 +2,7 @@ package rfc2136
 
 import (
 	"crypto/hmac"
-	"crypto/sha1" // RFC 8945 §6 still allows it; Warnings tells of it
+	"crypto/sha1" // RFC 8945 §6 still allows it; Key.Warnings reports it
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
@@ -18,24 +18,23 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// DefaultAlgorithm is what a key is used with where nothing else is said.
+// DefaultAlgorithm is used for keys that specify no algorithm.
 const DefaultAlgorithm = "hmac-sha256"
 
-// minSecret is how many octets a secret should have at least: half of SHA-256's output.
+// minSecret is half the output size of SHA-256. Shorter secrets cause a warning.
 const minSecret = 16
 
-// Key is a TSIG key (RFC 8945). The zero Key signs nothing. However it is printed, its
-// secret does not show: it is held by a closure alone.
+// Key is a TSIG key (RFC 8945). The zero Key signs nothing. Only a closure holds the secret, so printing a Key cannot reveal it.
 type Key struct {
-	Name      string // absolute, lower case
+	Name      string // canonical
 	Algorithm string // such as "hmac-sha256"
 
 	newMAC func() hash.Hash
-	octets int // of the secret
+	octets int
 }
 
-// NewKey is a key of a secret in base64. An empty algorithm is DefaultAlgorithm. Errors tell
-// neither the secret nor, as parts may have been confused, any other part that is not what it should be.
+// NewKey returns a key with a base64 secret. An empty algorithm means DefaultAlgorithm. Errors never include an argument, because a
+// swapped one could be the secret.
 func NewKey(name, algorithm, secret string) (Key, error) {
 	if name == "" {
 		return Key{}, errors.New("the TSIG key has no name; the DNS server needs the name to identify the key")
@@ -55,7 +54,7 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 	if err != nil || len(raw) == 0 {
 		return Key{}, errors.New("the TSIG key secret is not valid base64; generate a key with tsig-keygen or keymgr -t")
 	}
-	if strings.ContainsAny(name, "+/=") { // base64 is a domain name, too: a secret in its place must not be shown as one
+	if strings.ContainsAny(name, "+/=") { // base64 is a valid domain name, so a swapped secret would be printed as the name
 		return Key{}, errors.New("the TSIG key name is not a valid domain name (RFC 8945 §4.2) and looks like a secret. Check that the " +
 			"name and the secret are not swapped")
 	}
@@ -65,7 +64,7 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 	}, nil
 }
 
-// hashOf are the algorithms of RFC 8945 §6, but for MD5, which is broken, and truncated ones.
+// hashOf supports the algorithms of RFC 8945 §6, except MD5 and the truncated ones.
 func hashOf(algorithm string) (func() hash.Hash, error) {
 	switch algorithm {
 	case "hmac-sha256":
@@ -85,11 +84,11 @@ func hashOf(algorithm string) (func() hash.Hash, error) {
 	}
 }
 
-// IsZero tells that there is no key.
+// IsZero reports whether the key is unset.
 func (k Key) IsZero() bool { return k.newMAC == nil }
 
-// NewMAC is a new authenticator of the key's algorithm and secret (RFC 2104), for a name server
-// in this process that takes messages signed with the same key. The secret stays with the key. It is nil for the zero Key.
+// NewMAC returns a new HMAC (RFC 2104), or nil for the zero Key. It lets an in-process DNS server use the key without exposing the
+// secret.
 func (k Key) NewMAC() hash.Hash {
 	if k.newMAC == nil {
 		return nil
@@ -97,7 +96,7 @@ func (k Key) NewMAC() hash.Hash {
 	return k.newMAC()
 }
 
-// Warnings are what is weak about the key, one sentence each.
+// Warnings describes the key's weaknesses, one sentence each.
 func (k Key) Warnings() []string {
 	var warnings []string
 	if k.Algorithm == "hmac-sha1" {
@@ -111,7 +110,7 @@ func (k Key) Warnings() []string {
 	return warnings
 }
 
-// String names the key, without its secret.
+// String returns the key's name and algorithm.
 func (k Key) String() string {
 	if k.IsZero() {
 		return "no key"
@@ -119,8 +118,8 @@ func (k Key) String() string {
 	return k.Name + " (" + k.Algorithm + ")"
 }
 
-// Format prints the key as String does, whatever the verb.
+// Format prints String for every verb.
 func (k Key) Format(state fmt.State, _ rune) { _, _ = io.WriteString(state, k.String()) }
 
-// LogValue is the key in a log, without its secret.
+// LogValue logs the key without its secret.
 func (k Key) LogValue() slog.Value { return slog.StringValue(k.String()) }

@@ -129,7 +129,7 @@ func TestKeyWarnings(t *testing.T) {
 
 func TestParseKeyValue(t *testing.T) {
 	var said strings.Builder
-	for _, test := range []struct{ value, name, algorithm, want string }{ // want: empty where it is refused
+	for _, test := range []struct{ value, name, algorithm, want string }{ // want is empty for an invalid value
 		{secret, "q", "", "q. (hmac-sha256)"},
 		{" " + secret + "\n", "q", "hmac-sha512", "q. (hmac-sha512)"},
 		{"q:" + secret, "", "", "q. (hmac-sha256)"},
@@ -154,7 +154,6 @@ func TestParseKeyValue(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-key-value.golden")
 }
 
-// However a key, or what holds one, is printed: its secret is not.
 func TestSecretsDoNotShow(t *testing.T) {
 	key, err := rfc2136.NewKey("q", "", secret)
 	if err != nil {
@@ -174,7 +173,7 @@ func TestSecretsDoNotShow(t *testing.T) {
 		slog.New(slog.NewTextHandler(&out, nil)).Info("a", "v", v)
 		slog.New(slog.NewJSONHandler(&out, nil)).Info("a", "v", v)
 	}
-	raw := "\x35\x66\x24\x0d" // the secret's first octets
+	raw := "\x35\x66\x24\x0d" // the secret's first bytes
 	for _, shown := range []string{secret, secret[:12], raw, fmt.Sprintf("%x", raw), fmt.Sprintf("%v", []byte(raw))[1:12], `"0x35, 0x66`} {
 		if strings.Contains(out.String(), shown) {
 			t.Errorf("%q shows in\n%s", shown, out.String())

@@ -15,8 +15,8 @@ type bindToken struct {
 
 func (t bindToken) is(text string) bool { return !t.quoted && t.text == text }
 
-// parseBIND takes the key and include statements of a file in the syntax of named.conf (BIND 9
-// Administrator Reference Manual, "Configuration File"), and passes over all others.
+// parseBIND reads the key and include statements of a named.conf file (BIND 9 Administrator Reference Manual, "Configuration File") and
+// skips the rest.
 func (r *keyReader) parseBIND(file, text string) error {
 	tokens, line, err := bindTokens(text)
 	if err != nil {
@@ -54,7 +54,7 @@ type bindParser struct {
 
 func (p *bindParser) done() bool { return len(p.tokens) == 0 }
 
-// next is the next token; at the end it is empty.
+// next returns the zero token at the end of the input.
 func (p *bindParser) next() bindToken {
 	if p.done() {
 		return bindToken{}
@@ -75,7 +75,7 @@ func (p *bindParser) end(line int) error {
 	return nil
 }
 
-// key takes what follows the word key: a name and a block.
+// key parses the name and block after the keyword.
 func (p *bindParser) key(r *keyReader, line int) error {
 	name := p.next().text
 	if !p.next().is("{") {
@@ -101,7 +101,6 @@ func (p *bindParser) key(r *keyReader, line int) error {
 	return r.add(p.file, line, name, values["algorithm"], values["secret"])
 }
 
-// skip passes over a statement with its blocks.
 func (p *bindParser) skip(t bindToken) error {
 	line, depth := t.line, 0
 	for {
@@ -120,7 +119,7 @@ func (p *bindParser) skip(t bindToken) error {
 	}
 }
 
-// bindTokens takes a text apart. Comments are #, // and /* */. On an error it tells the line.
+// bindTokens drops #, // and /* */ comments. On error, it also returns the line number.
 func bindTokens(text string) ([]bindToken, int, error) {
 	var tokens []bindToken
 	line := 1
@@ -139,7 +138,7 @@ func bindTokens(text string) ([]bindToken, int, error) {
 	return tokens, line, nil
 }
 
-// firstBINDToken is how long the first thing of a text is, and the token where it is one.
+// firstBINDToken returns the length of the first lexeme and its token, which is nil for white space and comments.
 func firstBINDToken(text string) (int, *bindToken, error) {
 	switch {
 	case strings.HasPrefix(text, "#"), strings.HasPrefix(text, "//"):
@@ -166,7 +165,7 @@ func firstBINDToken(text string) (int, *bindToken, error) {
 	return end, &bindToken{text: text[:end]}, nil
 }
 
-// wordEnd is where a word without quotes ends. A slash is of base64, and begins a comment only before another or a star.
+// wordEnd does not treat // inside a word as a comment, because it can occur in base64.
 func wordEnd(text string) int {
 	for i := 1; i < len(text); i++ {
 		if strings.ContainsRune(" \t\r\n{};\"#", rune(text[i])) || strings.HasPrefix(text[i:], "/*") {

@@ -13,19 +13,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// maxKeyFile is the most that a key file is read of, in bytes.
 const maxKeyFile = 1 << 20
 
-// maxIncludes bounds how many files one key file takes in.
 const maxIncludes = 16
 
-// ReadKeyFile is the key of that name in a file; an empty name stands for the only one there. The file may be of BIND
-// (key "name" { algorithm …; secret "…"; };), of Knot DNS (the YAML of keymgr -t or knot.conf), or hold lines
-// [algorithm:]name:secret, as nsupdate -y and knsupdate -k take them, also with a blank before the secret. The .key and
-// .private files of dnssec-keygen and the whole output of ddns-confgen are read too. Includes are followed, relative to the file that
-// has them.
+// ReadKeyFile returns the named key from a file, or the only key if name is empty. It supports BIND (key "name" { algorithm …; secret
+// "…"; };), Knot DNS (keymgr -t or knot.conf), dnssec-keygen's .key and .private files, ddns-confgen's output, and
+// [algorithm:]name:secret lines as for nsupdate -y and knsupdate -k, optionally with a space before the secret. Includes are relative to
+// the including file.
 //
-// The warnings are about the key and about who may read the file. Errors name file and line, never a secret.
+// The warnings concern weak keys and file permissions. Errors include the file and line, never a secret.
 func ReadKeyFile(fsys fs.FS, file, name string) (Key, []string, error) {
 	r := keyReader{fsys: fsys, wanted: name}
 	if err := r.read(file); err != nil {
@@ -35,8 +32,8 @@ func ReadKeyFile(fsys fs.FS, file, name string) (Key, []string, error) {
 	return key, append(r.warnings, key.Warnings()...), r.explain(err)
 }
 
-// ParseKeyValue is a key in a variable's value: [[algorithm:]name:]secret. What the value does not tell is taken from
-// name and algorithm; a name in both must be the same. Errors never show the value.
+// ParseKeyValue parses [[algorithm:]name:]secret. The name and algorithm arguments supply missing parts; if both give a name, they must
+// match. Errors never include the value.
 func ParseKeyValue(value, name, algorithm string) (Key, error) {
 	parts := strings.Split(strings.TrimSpace(value), ":")
 	if len(parts) > 3 {
@@ -83,11 +80,10 @@ type keyReader struct {
 	seen     []string
 	keys     []Key
 	warnings []string
-	wanted   string // the name of the requested key; may be empty
-	suspect  string // the diagnosis of the last file with a wrong encoding, a Markdown code fence or an invisible character
+	wanted   string // may be empty
+	suspect  string // for the last file with a wrong encoding, a Markdown code fence or an invisible character
 }
 
-// explain adds the likely cause to an error, if one was found.
 func (r *keyReader) explain(err error) error {
 	if err == nil || r.suspect == "" {
 		return err
@@ -115,9 +111,9 @@ func (r *keyReader) read(file string) error {
 }
 
 func (r *keyReader) load(file string) (string, error) {
-	f, err := r.fsys.Open(strings.TrimPrefix(file, "/")) // an fs.FS has no leading slash
+	f, err := r.fsys.Open(strings.TrimPrefix(file, "/")) // fs.FS paths have no leading slash
 	if inside, ok := errors.AsType[*fs.PathError](err); ok {
-		err = inside.Err // it names the file again, without its slash
+		err = inside.Err // avoid repeating the file name
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
@@ -140,7 +136,6 @@ func (r *keyReader) load(file string) (string, error) {
 	return string(regions.InUTF8(text)), nil
 }
 
-// include takes in another file that the statement at line names.
 func (r *keyReader) include(file string, line int, other string) error {
 	if !path.IsAbs(other) {
 		other = path.Join(path.Dir(file), other)
@@ -181,7 +176,7 @@ func (r *keyReader) parse(file, text string) error {
 	return r.parseLines(file, text)
 }
 
-// parseLines takes [algorithm:]name:secret, [algorithm:]name secret and the KEY records of dnssec-keygen, one key a line.
+// parseLines parses one key per line: [algorithm:]name:secret, [algorithm:]name secret, or a dnssec-keygen KEY record.
 func (r *keyReader) parseLines(file, text string) error {
 	number := 0
 	for line := range strings.Lines(text) {

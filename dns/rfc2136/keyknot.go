@@ -7,12 +7,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// parseKnot takes the key and include sections of a file in the syntax of knot.conf (Knot DNS
-// documentation, "Configuration Reference"), and passes over all others.
+// parseKnot reads the key and include sections of a knot.conf file (Knot DNS, "Configuration Reference") and skips the rest.
 func (r *keyReader) parseKnot(file, text string) error {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
-		// The error's own text may hold a piece of the file, and thus of a secret.
+		// The parser's error could quote part of a secret.
 		line := "1"
 		if m := regexp.MustCompile(`line (\d+)`).FindStringSubmatch(err.Error()); m != nil {
 			line = m[1]
@@ -39,7 +38,7 @@ func (r *keyReader) parseKnot(file, text string) error {
 	return nil
 }
 
-// knotKeys takes the items of a key section; a lone item may stand without its dash.
+// knotKeys also accepts a single item without a dash.
 func (r *keyReader) knotKeys(file string, body *yaml.Node) error {
 	items := []*yaml.Node{body}
 	if body.Kind == yaml.SequenceNode {

@@ -29,8 +29,7 @@ func (c *cell) kill() {
 	c.Primary.Start(c.T)
 }
 
-// restarted: amid one call that writes many names, the server goes and comes back. What was reported done is there,
-// what was reported otherwise is read and planned again, and the end is what was wanted.
+// restarted restarts the server during a large Apply. Reported successes must be in the zone, and planning again must complete the rest.
 func restarted(c *cell, again func(*cell)) {
 	var sets []dns.ChangeSet
 	for i := range 800 {
@@ -69,7 +68,7 @@ func restarted(c *cell, again func(*cell)) {
 	c.converge(p, after(sets...))
 }
 
-// noticed counts what is written on its connections, and tells once of the write that it waits for.
+// noticed counts dials and writes, and calls notify at a given write.
 type noticed struct {
 	dials, writes atomic.Int32
 	after         int32
@@ -97,7 +96,7 @@ func (c *noticedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// told checks that what was reported done is there, and that whatever was not is an error about the server being away.
+// told checks that successful changes are in the zone, and that failures name the server and are not conflicts.
 func (c *cell) told(sets []dns.ChangeSet, failed map[string]error) {
 	c.Helper()
 	held := c.held()
@@ -115,7 +114,7 @@ func (c *cell) told(sets []dns.ChangeSet, failed map[string]error) {
 	}
 }
 
-// converge reads, plans and applies once, as any next run does.
+// converge reads, plans and applies once, like the next run would.
 func (c *cell) converge(p *rfc2136.Publisher, want []dns.RecordSet) {
 	c.Helper()
 	held := slices.DeleteFunc(c.read(p).Sets, func(s dns.RecordSet) bool { return s.Name == zone })

@@ -89,7 +89,7 @@ func updates(c *cell) {
 	rest := after(bank0(), ports(), address("bank-1.use1", "10.0.0.9"))
 	c.expect(replaced(rest, moved)...)
 
-	longer := moved // the TTL alone
+	longer := moved // change only the TTL
 	longer.TTL = 20
 	ttl := changed(longer, moved.Values...)
 	c.mustApply(p, ttl)
@@ -101,7 +101,6 @@ func bank0set(rtype dns.Type) dns.RecordSet {
 	return all[slices.IndexFunc(all, func(s dns.RecordSet) bool { return s.Type == rtype })]
 }
 
-// replaced are the sets with one of them as it is now.
 func replaced(sets []dns.RecordSet, now dns.RecordSet) []dns.RecordSet {
 	sets = slices.Clone(sets)
 	for i, s := range sets {
@@ -122,11 +121,10 @@ func deletes(c *cell) {
 	}
 	c.mustApply(p, gone(ports()))
 	c.expect()
-	c.mustApply(p, bank0()) // a name that was deleted is as fresh as any
+	c.mustApply(p, bank0()) // a deleted name is fresh again
 	c.expect(after(bank0())...)
 }
 
-// gone undoes a change set that made a name.
 func gone(made dns.ChangeSet) dns.ChangeSet {
 	undo := dns.ChangeSet{Name: made.Name}
 	for _, change := range made.Changes {
@@ -135,7 +133,7 @@ func gone(made dns.ChangeSet) dns.ChangeSet {
 	return undo
 }
 
-// editedBetween: what an administrator wrote since the plan is never overwritten, and keeps nothing else back.
+// editedBetween checks that an external edit is never overwritten and blocks no other name.
 func editedBetween(c *cell) {
 	p := c.publisher()
 	other, third := address("bank-1.use1", "10.0.1.1"), address("bank-2.use1", "10.0.2.1")
@@ -146,9 +144,9 @@ func editedBetween(c *cell) {
 	theirs := set("bank-2.use1", "TXT", 10, `"theirs"`)
 	fourth := address("bank-3.use1", "10.0.3.1")
 	failed := c.apply(p,
-		changed(bank0set(dns.TypeA), "10.0.0.7"), // added to
+		changed(bank0set(dns.TypeA), "10.0.0.7"), // a value was added
 		changed(after(other)[0], "10.0.1.7"),     // deleted
-		third,                                    // made by somebody else
+		third,                                    // created by another writer
 		fourth)
 	for _, name := range []string{"bank-0.use1.", "bank-1.use1.", "bank-2.use1."} {
 		if err := failed[name+zone]; !isConflict(err) {
@@ -161,11 +159,11 @@ func editedBetween(c *cell) {
 	now := append(replaced(after(bank0(), fourth), edited), theirs, after(other)[1])
 	c.expect(now...)
 
-	c.mustApply(p, changed(edited, "10.0.0.7")) // planned anew
+	c.mustApply(p, changed(edited, "10.0.0.7")) // planned again
 	c.expect(replaced(now, set("bank-0.use1", dns.TypeA, 10, "10.0.0.7"))...)
 }
 
-// twoWriters: of writers that count up one record together, each step counts once.
+// twoWriters checks that no increment is lost or applied twice.
 func twoWriters(c *cell) {
 	c.mustApply(c.publisher(), made("count", set("count", "TXT", 10, `"0"`)))
 	const writers, steps = 4, 6
@@ -188,7 +186,7 @@ func twoWriters(c *cell) {
 	}
 }
 
-// countUp adds one to the record, on whatever it is, as often as somebody else was quicker.
+// countUp retries on conflicts.
 func (c *cell) countUp(p *rfc2136.Publisher, conflicts *atomic.Int32) bool {
 	for range 200 {
 		snapshot, err := p.Read(c.Context(), zone, nil)
@@ -207,7 +205,7 @@ func (c *cell) countUp(p *rfc2136.Publisher, conflicts *atomic.Int32) bool {
 			c.Errorf("Apply: %v", err)
 			return false
 		}
-		// Another writer may have been quicker after the change, and before it was asked for.
+		// Another writer may have changed the record before it was verified.
 		if _, seen := errors.AsType[*dns.OvertakenError](results[0].Err); seen || results[0].Err == nil {
 			return true
 		}
@@ -221,7 +219,6 @@ func (c *cell) countUp(p *rfc2136.Publisher, conflicts *atomic.Int32) bool {
 	return false
 }
 
-// views: the key selects the view, for reading and for writing.
 func views(c *cell) {
 	inside := c.publisher()
 	key, err := rfc2136.NewKey(c.Config.Outside.Name, c.Config.Outside.Algorithm, c.Config.Outside.Secret)

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// oddRows are what zones of real deployments hold beside the plain case.
 func oddRows() []row {
 	cut := []string{"use1 60 NS ns1.elsewhere.example.com.", "use2 60 DNAME other.example.com."}
 	return []row{
@@ -31,8 +30,8 @@ func oddRows() []row {
 	}
 }
 
-// above: a name that holds nothing, but has names below it (RFC 8020 §3.1), is as fresh as any; and stays when those
-// below it go, and the other way round.
+// above checks that a name with only descendants (RFC 8020 §3.1) counts as fresh, and that a parent and its child can be deleted
+// independently.
 func above(c *cell) {
 	p := c.publisher()
 	below, region := bank0(), address("use1", "10.0.0.1")
@@ -53,7 +52,7 @@ func above(c *cell) {
 
 func odd(c *cell) {
 	long := strings.Repeat("a", 63)
-	// 3 labels of 63, the zone and "_owner." take 3·64 + 10 + 7 of 255 octets; 44 are left for a label and its length.
+	// Three 63-byte labels, the zone and "_owner." use 3·64 + 10 + 7 of 255 bytes, which leaves 44 for a label and its length.
 	longest := strings.Join([]string{strings.Repeat("b", 43), long, long, long}, ".")
 	sets := []dns.ChangeSet{
 		made(long, set(long, dns.TypeA, 10, "10.0.0.1")),
@@ -80,9 +79,8 @@ func odd(c *cell) {
 	c.expect()
 }
 
-// cutAbove: what stands below a delegation or a DNAME is answered by nobody here, so the publisher must not say that it
-// is. PowerDNS takes a DNAME for plain data unless it is set up otherwise (dname-processing), so there names below one
-// do answer.
+// cutAbove checks that a name hidden by a delegation or DNAME is not reported as published. PowerDNS ignores DNAMEs unless
+// dname-processing is set, so those names do resolve there.
 func cutAbove(c *cell) {
 	p, blind := c.publisher(), c.publisher(blind)
 	names := []string{"bank-0.use1." + zone, "bank-0.use2." + zone}
@@ -113,7 +111,7 @@ func cutAbove(c *cell) {
 	}
 }
 
-// cutAboveMany: many names are not proven one by one, and the same holds for them.
+// cutAboveMany checks the same for bulk verification.
 func cutAboveMany(c *cell) {
 	p := c.publisher()
 	c.read(p)
@@ -130,7 +128,7 @@ func cutAboveMany(c *cell) {
 	c.note("%d of %d answer", len(sets)-len(failed), len(sets))
 }
 
-// foreign are records in whose way none of ours may come: a wildcard, an alias, somebody's own address, a delegation.
+// foreign returns a wildcard, a CNAME, another owner's address and a delegation.
 func foreign() []string {
 	return []string{
 		"*.use1 60 A 192.0.2.9", "bank-0.use2 60 CNAME elsewhere.example.com.", "bank-0.use3 60 A 192.0.2.3",
@@ -138,7 +136,7 @@ func foreign() []string {
 	}
 }
 
-// policies: what the pure core decides on a zone as this product shows it, by transfer and by queries alike.
+// policies checks that dns.Reconcile plans the same from a transfer and from queries.
 func policies(c *cell) {
 	wanted := dns.Wanted{Deployment: "bank", Zone: zone, Places: []string{"bank"}}
 	var names []string
@@ -178,7 +176,7 @@ func policies(c *cell) {
 	c.compare("dig sees", c.held(), before)
 }
 
-// wraps: after 4294967295 comes a small number (RFC 1982).
+// wraps checks RFC 1982.
 func wraps(c *cell) {
 	p := c.publisher()
 	before := c.read(p).Serial
@@ -224,7 +222,7 @@ func fourWriters(c *cell) {
 	c.expect(after(sets...)...)
 }
 
-// blindSigned: reading by queries tells a signed zone's own records from ours, and a conflict from none.
+// blindSigned checks that reading with queries omits DNSSEC records and still detects conflicts.
 func blindSigned(c *cell) {
 	p := c.publisher()
 	c.mustApply(p, bank0(), ports(), address("use1", "10.0.0.1"))

@@ -31,8 +31,8 @@ func refusingRows() []row {
 	}
 }
 
-// refused checks that neither reading nor writing works, that the errors are of TSIG with a code, and that the zone is
-// as it was. PowerDNS does not tell the code; there the error has to name all that it may be.
+// refused checks that Read and Apply fail with the TSIG error code and leave the zone unchanged. PowerDNS returns no code, so its error
+// must list the possible causes.
 func (c *cell) refused(p *rfc2136.Publisher, code int, says ...string) {
 	c.Helper()
 	_, readErr := p.Read(c.Context(), zone, nil)
@@ -59,12 +59,10 @@ func (c *cell) refused(p *rfc2136.Publisher, code int, says ...string) {
 	c.expect()
 }
 
-// oneError is what comes of one change set.
 func (c *cell) oneError(p *rfc2136.Publisher) error {
 	return oneResult(p.Apply(c.Context(), zone, []dns.ChangeSet{bank0()}))
 }
 
-// keyed is a publisher with another key.
 func (c *cell) keyed(name, algorithm, secret string) *rfc2136.Publisher {
 	c.Helper()
 	key, err := rfc2136.NewKey(name, algorithm, secret)
@@ -96,9 +94,9 @@ func noKey(c *cell) {
 	c.expect()
 }
 
-// clock sets the publisher's clock wrong by more than the 300 s that RFC 8945 recommends to allow.
+// clock offsets the publisher's clock by more than the 300 s that RFC 8945 recommends.
 func clock(c *cell, seconds int) {
-	// Whole seconds are compared: let none pass meanwhile, nor one be news that servers, which read a coarse clock, do not have yet.
+	// TSIG compares whole seconds. Start early in a second, but late enough for the servers' coarse clocks to have ticked.
 	for ns := time.Duration(time.Now().Nanosecond()); ns < 100*time.Millisecond ||
 		ns > 300*time.Millisecond; ns = time.Duration(time.Now().Nanosecond()) {
 		time.Sleep(10 * time.Millisecond)
@@ -118,7 +116,7 @@ func clock(c *cell, seconds int) {
 	c.expect(after(bank0())...)
 }
 
-// cname: adding beside a CNAME is silently ignored by RFC 2136 §3.4.2.2, so whoever writes must notice.
+// cname checks that an addition that the server silently ignores (RFC 2136 §3.4.2.2) is detected.
 func cname(c *cell) {
 	p := c.publisher()
 	alias := set("bank-0.use1", "CNAME", 60, "elsewhere.example.com.")
@@ -147,7 +145,7 @@ func cname(c *cell) {
 	}
 }
 
-// wildcard: what it makes up is not what the zone holds.
+// wildcard checks that synthesised answers are not treated as records.
 func wildcard(c *cell) {
 	p, blind := c.publisher(), c.publisher(blind)
 	star := set("*.use1", dns.TypeA, 60, "192.0.2.9")
@@ -164,7 +162,7 @@ func wildcard(c *cell) {
 			c.Errorf("%s, a wildcard answer is listed as a record: %v", what, sets)
 		}
 	}
-	// Planned on what the wildcard answers, as if a record were there.
+	// Plan a change as if the wildcard's answer were a real record.
 	err = c.apply(p, changed(set("bank-0.use1", dns.TypeA, 60, "192.0.2.9"), "10.0.0.1"))[name]
 	if !isConflict(err) {
 		c.Errorf("update of a name that only the wildcard matches: got %v, want a conflict", err)

@@ -18,28 +18,26 @@ import (
 
 const zone = servers.DefaultZone
 
-// A cell is one case on one product. Every assertion about what the zone holds is by dig, not by the publisher.
+// cell runs one case against one DNS server. Assertions about the zone use dig, not the publisher.
 type cell struct {
 	*testing.T
 	*servers.Primary
-	note func(format string, args ...any) // what this product does in its own way
+	note func(format string, args ...any) // records server-specific behaviour
 }
 
-// A row is one case of the matrix.
+// row is one row of the compatibility matrix.
 type row struct {
 	name  string
 	cfg   servers.Config
-	kinds []servers.Kind // empty: all that take updates
+	kinds []servers.Kind // defaults to all servers that support DNS UPDATE
 	test  func(*cell)
 }
 
-// rows are the matrix; the columns are servers.Updatable.
 func rows() []row {
 	return slices.Concat(changingRows(), refusingRows(), wideRows(), oddRows(), awayRows())
 }
 
-// TestMatrix is the publisher against every product. It prints a table: a row for each case, a column for each product, and
-// in the cells ok or FAIL, and in what the product differs from the others.
+// TestMatrix tests the publisher against every server, and prints a table of results and server-specific behaviour.
 func TestMatrix(t *testing.T) {
 	servers.Needed(t)
 	table := &results{cells: map[string]string{}}
@@ -65,10 +63,9 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// tableVariable names a file for the table too, since runners of tests keep to themselves what a test that passed has logged.
+// tableVariable names a file for the table, because test runners hide the logs of passing tests.
 const tableVariable = "QUORATE_MATRIX"
 
-// results are what the cells came to.
 type results struct {
 	mu    sync.Mutex
 	cells map[string]string
@@ -90,7 +87,7 @@ func (m *results) run(t *testing.T, r row, kind servers.Kind) {
 	}})
 }
 
-// String is the table.
+// String formats the table.
 func (m *results) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,7 +120,6 @@ func (m *results) String() string {
 	return out.String()
 }
 
-// publisher is one for the cell's server and key, changed as wanted.
 func (c *cell) publisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	c.Helper()
 	return publisher(c.T, c.Primary, change...)
@@ -146,7 +142,7 @@ func publisher(t *testing.T, p *servers.Primary, change ...func(*rfc2136.Config)
 	return opened
 }
 
-// apply makes changes and gives the error of each owner name that has one.
+// apply returns the errors by name.
 func (c *cell) apply(p *rfc2136.Publisher, sets ...dns.ChangeSet) map[string]error {
 	c.Helper()
 	results, err := p.Apply(c.Context(), zone, sets)
@@ -175,7 +171,6 @@ func (c *cell) mustApply(p *rfc2136.Publisher, sets ...dns.ChangeSet) {
 	}
 }
 
-// read is the whole zone by the publisher.
 func (c *cell) read(p *rfc2136.Publisher) dns.Snapshot {
 	c.Helper()
 	snapshot, err := p.Read(c.Context(), zone, nil)
@@ -192,7 +187,6 @@ func set(name string, rtype dns.Type, ttl int, values ...string) dns.RecordSet {
 	return dns.RecordSet{Name: dns.Canonical(name + "." + zone), Type: rtype, TTL: ttl, Values: values}
 }
 
-// made is the change set that creates the sets of one name and its ownership record.
 func made(name string, sets ...dns.RecordSet) dns.ChangeSet {
 	owner := dns.OwnerName(name + "." + zone)
 	made := dns.ChangeSet{Name: dns.Canonical(name + "." + zone), Fresh: true}
@@ -204,10 +198,9 @@ func made(name string, sets ...dns.RecordSet) dns.ChangeSet {
 	return made
 }
 
-// address is the change set that creates a name with one address.
 func address(name, ip string) dns.ChangeSet { return made(name, set(name, dns.TypeA, 10, ip)) }
 
-// changed is the change set that makes one set another, on what it was before; no values afterwards delete it.
+// changed returns a change set that replaces a set's values, or deletes the set if there are none.
 func changed(before dns.RecordSet, after ...string) dns.ChangeSet {
 	c := dns.Change{Action: dns.Update, Name: before.Name, Type: before.Type, Before: before.Values, After: after, TTL: before.TTL}
 	if len(after) == 0 {
@@ -216,7 +209,6 @@ func changed(before dns.RecordSet, after ...string) dns.ChangeSet {
 	return dns.ChangeSet{Name: before.Name, Changes: []dns.Change{c}}
 }
 
-// The contract that every provider keeps, on every product.
 func TestContractOnRealServers(t *testing.T) {
 	servers.Needed(t)
 	for _, kind := range servers.Updatable() {

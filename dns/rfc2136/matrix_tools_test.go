@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// command runs a tool of the servers' own packages and gives what it printed.
 func (c *cell) command(input, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), 30*time.Second)
 	defer cancel()
@@ -30,7 +29,7 @@ func (c *cell) hostPort() (host, port string) {
 	return host, port
 }
 
-// nsupdate edits the zone as an administrator would.
+// nsupdate simulates an administrator's edit.
 func (c *cell) nsupdate(lines ...string) {
 	c.Helper()
 	host, port := c.hostPort()
@@ -40,7 +39,7 @@ func (c *cell) nsupdate(lines ...string) {
 	}
 }
 
-// dig asks the server with the cell's key and gives what it printed.
+// dig signs the query with the server's key.
 func (c *cell) dig(args ...string) string {
 	c.Helper()
 	host, port := c.hostPort()
@@ -51,7 +50,7 @@ func (c *cell) dig(args ...string) string {
 	return out
 }
 
-// held are the sets that dig's transfer shows, without SOA, NS and what a signer makes; values sorted, with the TTL first.
+// held returns the zone as "NAME TYPE" → sorted "TTL VALUE", without SOA, NS and DNSSEC records.
 func (c *cell) held() map[string][]string {
 	c.Helper()
 	out := c.dig(zone, "AXFR")
@@ -89,7 +88,7 @@ func digested(c *cell, out string) map[string][]string {
 	return sets
 }
 
-// flat gives record sets in the form of held.
+// flat converts record sets to the format of transferWithDig.
 func flat(sets []dns.RecordSet) map[string][]string {
 	out := map[string][]string{}
 	for _, s := range sets {
@@ -107,7 +106,7 @@ func flat(sets []dns.RecordSet) map[string][]string {
 	return out
 }
 
-// expect compares what dig sees with what should be there: the sets given, and everything that the change sets made.
+// expect checks that dig sees exactly these sets.
 func (c *cell) expect(want ...dns.RecordSet) {
 	c.Helper()
 	c.compare("dig sees", c.held(), flat(want))
@@ -133,7 +132,7 @@ func (c *cell) compare(what string, got, want map[string][]string) {
 	c.Errorf("%s %d sets, want %d; %d differ:\n%s", what, len(got), len(want), len(lines), strings.Join(lines[:min(len(lines), 20)], "\n"))
 }
 
-// after are the sets that change sets leave in a zone that held none of their names.
+// after returns the sets that the change sets create in an empty zone.
 func after(sets ...dns.ChangeSet) []dns.RecordSet {
 	var all []dns.RecordSet
 	for _, s := range sets {

@@ -46,7 +46,7 @@ func thousands(c *cell) {
 	c.compare("the publisher reads", flat(c.read(p).Sets), held)
 }
 
-// rationed: a server that ends connections is written, proven and read by questions all the same.
+// rationed checks writing, verifying and reading against a server that closes connections.
 func rationed(c *cell) {
 	var sets []dns.ChangeSet
 	var names []string
@@ -76,7 +76,7 @@ func largeTransfer(c *cell) {
 	c.compare("the publisher reads", flat(c.read(c.publisher()).Sets), digested(c, out))
 }
 
-// services: a set of more records than a server allows is an error that says so, and nothing of it is made.
+// services checks that a set above the server's limit fails without a partial write.
 func services(c *cell, n int) {
 	values := make([]string, n)
 	for i := range values {
@@ -100,7 +100,7 @@ func services(c *cell, n int) {
 	c.expect(after(srv, other)...)
 }
 
-// signed: the server signs what we write, and what it makes for that is none of our business.
+// signed checks that the server signs our records, and that the publisher ignores its DNSSEC records.
 func signed(c *cell) {
 	p := c.publisher()
 	c.mustApply(p, bank0(), ports())
@@ -116,7 +116,7 @@ func signed(c *cell) {
 	}
 }
 
-// verified checks the signature of a set with the zone's own key.
+// verified verifies a set's signature with the zone's DNSKEY.
 func (c *cell) verified(name string, rtype uint16) {
 	c.Helper()
 	var set []mdns.RR
@@ -143,7 +143,6 @@ func (c *cell) verified(name string, rtype uint16) {
 	c.Errorf("no key of the zone made the signature of %s", name)
 }
 
-// records are those of the answer.
 func (c *cell) records(args ...string) []mdns.RR {
 	c.Helper()
 	var all []mdns.RR

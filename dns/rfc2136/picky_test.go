@@ -23,7 +23,7 @@ func namesOf(sets []dns.ChangeSet) []string {
 	return names
 }
 
-// A server may answer no question for all types at once: names that are taken are found all the same, and the zone can be read.
+// Conflicts are still detected, and the zone can still be read.
 func TestAnyIsRefused(t *testing.T) {
 	for _, rcode := range []int{mdns.RcodeRefused, mdns.RcodeNotImplemented} {
 		server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
@@ -56,7 +56,7 @@ func TestAnyIsRefused(t *testing.T) {
 	}
 }
 
-// What mends a refused question has nothing to do with updates.
+// The hints must be about queries, not updates.
 func TestQuestionsAreRefused(t *testing.T) {
 	var said strings.Builder
 	for _, rcode := range []int{mdns.RcodeRefused, mdns.RcodeNotImplemented, mdns.RcodeServerFailure} {
@@ -70,7 +70,6 @@ func TestQuestionsAreRefused(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-query.golden")
 }
 
-// A server may end each connection after so many questions: what it answered counts, and it is asked for the rest.
 func TestConnectionsForSoManyQuestions(t *testing.T) {
 	asked := 0
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
@@ -86,7 +85,6 @@ func TestConnectionsForSoManyQuestions(t *testing.T) {
 	}
 }
 
-// Where a new connection brings no answer either, it is given up.
 func TestConnectionsWithoutAnswers(t *testing.T) {
 	server := startPrimary(t, func(int, *mdns.Msg) fault { return fault{cut: true} })
 	if _, err := server.publisher(blind).Read(t.Context(), origin, namesOf(many(60))); err == nil ||

@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// inMemory has a publisher reach the primary without a network, so that time may be virtual.
+// inMemory connects the publisher through a pipe, so that tests can use virtual time.
 func (p *primary) inMemory(c *rfc2136.Config) {
 	c.Dial = func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
-		arrived := make(chan []byte, 1000) // a pipe has no buffer, as networks have
+		arrived := make(chan []byte, 1000) // unlike a network, a pipe has no buffer
 		go func() {
 			defer close(arrived)
 			for wire, err := readFrame(far); err == nil; wire, err = readFrame(far) {
@@ -30,7 +30,7 @@ func (p *primary) inMemory(c *rfc2136.Config) {
 	}
 }
 
-// asTCP takes deadlines also once the other side has closed the connection, which a pipe does not: reading tells of that.
+// asTCP accepts deadlines after the peer has closed, as TCP does and net.Pipe does not.
 type asTCP struct{ net.Conn }
 
 func (c asTCP) SetReadDeadline(t time.Time) error {

@@ -24,38 +24,38 @@ const (
 	origin  = dnstest.Origin
 )
 
-// primary is a name server in the test's own process: it takes updates as RFC 2136 §3 has them, answers
-// queries and transfers its zone, over TCP with TSIG. A script makes it misbehave.
+// primary is an in-process DNS server that handles updates (RFC 2136 §3), queries and transfers over TCP with TSIG. A script injects
+// faults.
 type primary struct {
 	t       *testing.T
 	address string
-	before  func() // a message is carried out; nil: at once
+	before  func() // optional hook
 
 	mu      sync.Mutex
-	script  func(n int, m *mdns.Msg) fault // n counts the messages of that opcode, from 1
+	script  func(n int, m *mdns.Msg) fault // n counts the messages with that opcode, from 1
 	counts  map[int]int
 	updates []*mdns.Msg
-	rrs     map[string]map[string]mdns.RR // by name, and by what they are, TTL aside
+	rrs     map[string]map[string]mdns.RR // by name and recordIdentity
 	serial  uint32
 }
 
-// fault is what a primary does otherwise.
+// fault is how a fakePrimary misbehaves for one message.
 type fault struct {
-	rcode     int                      // answer so, and do nothing
-	after     bool                     // with rcode: do it nevertheless
-	swallow   bool                     // do it, and close the connection without a reply
-	cut       bool                     // close the connection, and do nothing
-	denied    bool                     // say BADKEY, and do nothing
-	silent    bool                     // do not answer at all
+	rcode     int                      // reply with this rcode without applying the message
+	after     bool                     // with rcode: apply it anyway
+	swallow   bool                     // apply the message, then close the connection
+	cut       bool                     // close the connection without applying the message
+	denied    bool                     // reply BADKEY without applying the message
+	silent    bool                     // never reply
 	unsigned  bool                     // do not sign the reply
-	secret    string                   // sign with another
-	signer    string                   // sign in the name of another key
-	change    func(reply *mdns.Msg)    // before it is signed
-	wire      func(wire []byte) []byte // after it is signed
+	secret    string                   // sign with this secret
+	signer    string                   // sign with this key name
+	change    func(reply *mdns.Msg)    // before signing
+	wire      func(wire []byte) []byte // after signing
 	transfers func(q *mdns.Msg, mac string) [][]byte
 }
 
-// newPrimary is one that listens nowhere: for connections in memory.
+// newPrimary returns a server without a listener, for in-memory connections.
 func newPrimary(t *testing.T, script func(n int, m *mdns.Msg) fault) *primary {
 	t.Helper()
 	p := &primary{t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[string]mdns.RR{}, serial: 1}
@@ -98,7 +98,7 @@ func startPrimary(t *testing.T, script func(n int, m *mdns.Msg) fault) *primary 
 	return p
 }
 
-// publisher writes to the primary without long waits.
+// publisher returns a publisher with short backoffs.
 func (p *primary) publisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	p.t.Helper()
 	key, err := rfc2136.NewKey(keyName, "", secret)
@@ -119,14 +119,13 @@ func (p *primary) publisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher 
 	return publisher
 }
 
-// taken are the updates that were carried out, or refused for their prerequisites; those that ask alone are not among them.
+// taken returns the processed updates, including those with failed prerequisites, but not prerequisite-only ones.
 func (p *primary) taken() []*mdns.Msg {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.updates)
 }
 
-// count is how many messages of an opcode came.
 func (p *primary) count(opcode int) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -168,7 +167,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return wire, err
 }
 
-// handle is the reply to a message, and whether the connection ends.
+// handle returns the replies and whether to close the connection.
 func (p *primary) handle(wire []byte) (replies [][]byte, closes bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -243,7 +242,7 @@ func (p *primary) sign(reply *mdns.Msg, mac string, f fault) []byte {
 	return out
 }
 
-// refuseSignature answers as RFC 8945 §5.2 has it.
+// refuseSignature follows RFC 8945 §5.2.
 func (p *primary) refuseSignature(reply *mdns.Msg, sig *mdns.TSIG, why error) []byte {
 	reply.Rcode = mdns.RcodeNotAuth
 	reply.SetTsig(sig.Hdr.Name, sig.Algorithm, 300, int64(sig.TimeSigned))

@@ -30,7 +30,6 @@ func (p *primary) put(rr mdns.RR) {
 	p.rrs[name][ident(rr)] = rr
 }
 
-// holds are the records of a name, as lines, sorted.
 func (p *primary) holds(name string) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +102,7 @@ func (p *primary) answer(m, reply *mdns.Msg) {
 	}
 }
 
-// encloser is the closest name above that exists, whose wildcard alone answers (RFC 4592 §3.3.1).
+// encloser follows RFC 4592 §3.3.1.
 func (p *primary) encloser(name string) string {
 	for name = dns.Canonical(name); ; {
 		_, name, _ = strings.Cut(name, ".")
@@ -114,7 +113,7 @@ func (p *primary) encloser(name string) string {
 	}
 }
 
-// update is RFC 2136 §3.2 and §3.4.
+// update implements RFC 2136 §3.2 and §3.4.
 func (p *primary) update(m *mdns.Msg) int {
 	if !strings.EqualFold(m.Question[0].Name, origin) {
 		return mdns.RcodeNotAuth
@@ -161,7 +160,7 @@ func (p *primary) change(rr mdns.RR) {
 		return
 	}
 	if h.Rrtype != mdns.TypeCNAME && len(p.at(h.Name, mdns.TypeCNAME)) > 0 {
-		return // silently, §3.4.2.2
+		return // silently ignored (§3.4.2.2)
 	}
 	p.put(rr)
 }

@@ -6,9 +6,8 @@ import (
 	"syscall"
 )
 
-// promptly reads from a connection so that what comes is acknowledged at once. A server that does not turn
-// Nagle's algorithm off sends the second of two small answers only when the first was acknowledged, and that
-// may take 40 ms (RFC 896, RFC 1122 §4.2.3.2; BIND 9.18 does so).
+// promptly returns a reader that disables delayed ACKs. A server that uses Nagle's algorithm, such as BIND 9.18, holds back a second
+// small response until the first is acknowledged, which can take 40 ms (RFC 896, RFC 1122 §4.2.3.2).
 func promptly(conn net.Conn) io.Reader {
 	if tcp, ok := conn.(syscall.Conn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
@@ -23,9 +22,9 @@ type promptReader struct {
 	raw  syscall.RawConn
 }
 
-// Read asks for prompt acknowledgement each time, since the kernel forgets it (tcp(7), TCP_QUICKACK).
+// Read sets TCP_QUICKACK every time, because the option is not permanent (tcp(7)).
 func (r *promptReader) Read(b []byte) (int, error) {
-	_ = r.raw.Control(func(fd uintptr) { // without it reading is slower, not wrong
+	_ = r.raw.Control(func(fd uintptr) { // a failure only affects latency
 		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_QUICKACK, 1)
 	})
 	return r.conn.Read(b)

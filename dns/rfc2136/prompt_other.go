@@ -7,5 +7,5 @@ import (
 	"net"
 )
 
-// promptly reads from a connection.
+// promptly returns conn unchanged, because TCP_QUICKACK is specific to Linux.
 func promptly(conn net.Conn) io.Reader { return conn }

@@ -12,18 +12,18 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// accept notes change sets that the server accepted; they are proven later, all together.
+// accept queues change sets for verifyAccepted.
 func (w *writer) accept(items []*item) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.accepted = append(w.accepted, items...)
 }
 
-// checkedFrom is from how many change sets on the server compares them itself.
+// checkedFrom is the number of change sets from which verification uses prerequisites.
 const checkedFrom = 64
 
-// prove asks for what was accepted: NOERROR alone proves nothing. Of many the server is told what it should hold, and asked only for what
-// that leaves open.
+// prove verifies the accepted change sets, because NOERROR is not proof. For many change sets it uses prerequisites, and queries only a
+// sample and those that fail.
 func (w *writer) prove(ctx context.Context) {
 	items := w.accepted
 	w.accepted = nil
@@ -36,7 +36,7 @@ func (w *writer) prove(ctx context.Context) {
 	w.look(ctx, items)
 }
 
-// look asks for every set of the change sets, and tells whether all are as they should be.
+// look sets the result of each change set, and reports whether all were applied.
 func (w *writer) look(ctx context.Context, items []*item) bool {
 	held, err := w.holds(ctx, questionsOf(items))
 	right := err == nil
@@ -55,7 +55,7 @@ func (w *writer) look(ctx context.Context, items []*item) bool {
 	return right
 }
 
-// missing is the first change of a set that is not true. A name that is gone is, though a wildcard above it answers in its place.
+// missing returns an error for the first unapplied change. A deleted name counts as applied even if a wildcard now matches it.
 func (w *writer) missing(ctx context.Context, it *item, held holding) error {
 	for _, c := range it.changes {
 		if err := held.missing(c); err != nil && !w.isGone(ctx, c, held) {
@@ -65,8 +65,8 @@ func (w *writer) missing(ctx context.Context, it *item, held holding) error {
 	return nil
 }
 
-// sampled takes out one change set of each type and TTL, since a server does not compare TTLs (RFC 2136 §2.4.2), and
-// one more where nothing but the TTL changes. They show, too, that the server answers with what it holds.
+// sampled selects one change set per type and TTL, and one more for TTL-only changes, because prerequisites do not compare TTLs (RFC 2136
+// §2.4.2). The samples also show that the server serves what it stores.
 func sampled(items []*item) (samples, others []*item) {
 	type kind struct {
 		rtype dns.Type
@@ -88,9 +88,8 @@ func sampled(items []*item) (samples, others []*item) {
 	return samples, others
 }
 
-// unconfirmed are the change sets that the server does not say to hold. It is told of many at once, by updates that
-// have prerequisites and change nothing: they cost it a tenth of what questions do, and no more than a transfer of the
-// names alone.
+// unconfirmed returns the change sets that the server did not confirm. Prerequisite-only updates cost the server a tenth as much as
+// queries, and no more than transferring those names.
 func (w *writer) unconfirmed(ctx context.Context, items []*item) []*item {
 	var mu sync.Mutex
 	var left []*item
@@ -99,7 +98,7 @@ func (w *writer) unconfirmed(ctx context.Context, items []*item) []*item {
 	p := w.packer(func(batch []*item) {
 		group.Go(func() error {
 			reply, err := w.exchange(ctx, expectation(w.zone, batch))
-			if err != nil || reply.Rcode != mdns.RcodeSuccess { // why, questions tell
+			if err != nil || reply.Rcode != mdns.RcodeSuccess { // queries will find the cause
 				mu.Lock()
 				defer mu.Unlock()
 				left = append(left, batch...)
@@ -115,11 +114,11 @@ func (w *writer) unconfirmed(ctx context.Context, items []*item) []*item {
 		p.add(it)
 	}
 	p.flush()
-	_ = group.Wait() // none gives an error
+	_ = group.Wait() // never fails
 	return left
 }
 
-// isGone tells of a name that is to be gone whether what the server answers for it is a wildcard's, and not its own.
+// isGone reports whether a change is a deletion and the remaining answer comes from a wildcard.
 func (w *writer) isGone(ctx context.Context, c dns.Change, held holding) bool {
 	found := dns.RecordSet{Name: c.Name, Type: c.Type, Values: held.values(c.Name, c.Type)}
 	if len(c.After) > 0 || len(found.Values) == 0 {

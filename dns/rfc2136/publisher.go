@@ -14,45 +14,44 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Defaults of a Config.
+// Defaults and limits.
 const (
 	DefaultTimeout  = 10 * time.Second
 	DefaultAttempts = 7
-	// MaxMessage is what change sets are packed into one message up to, in bytes: where compression
-	// pointers still reach every name (RFC 1035 §4.1.4: 14 bits).
+	// MaxMessage limits the size of a message that combines change sets, so that compression pointers can reach every name (RFC 1035
+	// §4.1.4: 14 bits).
 	MaxMessage = 16 << 10
 )
 
-// maxWire is what one message may have at most, over TCP (RFC 1035 §4.2.2).
+// maxWire follows from RFC 1035 §4.2.2.
 const maxWire = 1<<16 - 1
 
-// Config is which server to write to, and how.
+// Config configures a Publisher.
 type Config struct {
-	Server string // the primary, host:port; an IPv6 address in brackets
-	// Zone is the zone as the server has it, which may be above the names' own; a call for another is an error.
-	// Empty: whichever zone a call names, as for the reverse zones of one server.
+	Server string // host:port of the primary
+	// Zone restricts calls to this zone on the server, which may be a parent of the deployment's zone. If it is empty, any zone is
+	// allowed, for example several reverse zones.
 	Zone     string
-	Key      Key  // signs updates and queries; the zero Key: nothing is signed, and the server must go by addresses
-	Transfer Key  // signs transfers; the zero Key: as Key
-	Blind    bool // do not ask for a transfer, since it is refused: read by queries alone
+	Key      Key  // signs updates and queries; if unset, the server must authorise by address
+	Transfer Key  // signs transfers; defaults to Key
+	Blind    bool // read with queries only, without attempting a transfer
 
-	Timeout  time.Duration // for a connection, and between a request and its reply; 0: DefaultTimeout
-	Attempts int           // how often a message is sent at most, where the server fails or is away for a while; 0: DefaultAttempts
-	// Backoff is the wait before attempt n (1 is the second one), jitter included; nil: 100 ms, doubled up to 2 s, half of it random.
+	Timeout  time.Duration // for connecting and for replies; defaults to DefaultTimeout
+	Attempts int           // per message, on transient failures; defaults to DefaultAttempts
+	// Backoff returns the delay before retry n, starting at 1. The default doubles from 100 ms to 2 s, with 50% jitter.
 	Backoff func(n int) time.Duration
-	Now     func() time.Time // of signatures; nil: time.Now
-	// Dial opens connections; nil: net.Dialer.
+	Now     func() time.Time // clock for signatures; defaults to time.Now
+	// Dial defaults to net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	Log  *slog.Logger // nil: nothing is logged
+	Log  *slog.Logger // optional
 }
 
-// Publisher is a zone of a primary that takes DNS UPDATE. It holds no connection between calls, and may be used
-// by many goroutines.
+// Publisher is a dns.Provider that uses DNS UPDATE. It is safe for concurrent use and keeps no connection between calls.
 type Publisher struct{ cfg Config }
 
 var _ dns.Provider = (*Publisher)(nil)
 
-// Open checks a Config; it needs no connection.
+// Open validates cfg and returns a Publisher without connecting.
 func Open(cfg Config) (*Publisher, error) {
 	host, port, err := net.SplitHostPort(cfg.Server)
 	if err != nil || host == "" || port == "" {
@@ -93,12 +92,12 @@ func backoff(n int) time.Duration {
 	return wait/2 + rand.N(wait/2)
 }
 
-// Caps of a primary that takes DNS UPDATE.
+// Caps returns the capabilities of DNS UPDATE.
 func (p *Publisher) Caps() dns.Caps {
 	return dns.Caps{Atomic: true, Prerequisites: true, SRV: true, PTR: true, MaxBytes: maxWire}
 }
 
-// String names server and zone.
+// String describes the server and zone.
 func (p *Publisher) String() string {
 	if p.cfg.Zone == "" {
 		return "server " + p.cfg.Server
@@ -106,7 +105,7 @@ func (p *Publisher) String() string {
 	return "zone " + p.cfg.Zone + " on server " + p.cfg.Server
 }
 
-// zone is the zone that a call is about.
+// zone returns the canonical zone of a call, which defaults to Config.Zone.
 func (p *Publisher) zone(verb, zone string) (string, error) {
 	if zone == "" {
 		zone = p.cfg.Zone
@@ -122,7 +121,6 @@ func (p *Publisher) zone(verb, zone string) (string, error) {
 	return zone, nil
 }
 
-// dial opens a connection, in time.
 func (p *Publisher) dial(ctx context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, p.cfg.Timeout, fmt.Errorf("connection timed out after %v", p.cfg.Timeout))
 	defer cancel()
@@ -136,7 +134,7 @@ func (p *Publisher) dial(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
-// dialError is that there is no connection, so that nothing was sent.
+// dialError is a failure to connect, so nothing was sent.
 type dialError struct {
 	server string
 	err    error
@@ -148,7 +146,6 @@ func (e *dialError) Error() string {
 
 func (e *dialError) Unwrap() error { return e.err }
 
-// pause waits before the next attempt, or until ctx ends.
 func (p *Publisher) pause(ctx context.Context, attempt int) error {
 	select {
 	case <-time.After(p.cfg.Backoff(attempt)):
@@ -158,7 +155,6 @@ func (p *Publisher) pause(ctx context.Context, attempt int) error {
 	}
 }
 
-// placed adds the server to an error of verification.
 func (p *Publisher) placed(err error) error {
 	if sig, ok := errors.AsType[*TSIGError](err); ok {
 		sig.Server = p.cfg.Server

@@ -14,9 +14,8 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Read is the whole zone by a transfer. Where the server refuses that, it is asked for names, their ownership
-// records, and for what may stand in their way: aliases, wildcards and delegations above them. Snapshot.Blind then tells
-// what that cannot show. What a wildcard answers for a name is not the name's own, and left out.
+// Read transfers the whole zone. If the server refuses, Read queries the names, their ownership records, and any CNAMEs, wildcards and
+// delegations that affect them, and explains the limits in Snapshot.Blind. Answers synthesised from wildcards are omitted.
 func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	zone, err := p.zone("read", zone)
 	if err != nil {
@@ -35,7 +34,7 @@ func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.
 	}
 	snapshot, err := p.query(ctx, zone, names)
 	if err != nil {
-		return dns.Snapshot{}, err // it tells why the transfer was refused, too: a wrong zone, a wrong key
+		return dns.Snapshot{}, err // this also explains the refused transfer: a wrong zone or key
 	}
 	if refused != nil {
 		snapshot.Blind += "; " + p.refusal(refused).Error()
@@ -43,7 +42,7 @@ func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.
 	return snapshot, nil
 }
 
-// refusal is why a transfer was refused by a server that answers queries: then it takes the key's signatures.
+// refusal stops blaming the key for a refused transfer once queries with that key have succeeded.
 func (p *Publisher) refusal(err error) error {
 	if p.cfg.Transfer.Name != p.cfg.Key.Name {
 		return err
@@ -57,8 +56,7 @@ func (p *Publisher) refusal(err error) error {
 	return err
 }
 
-// isRefusal tells whether a server just does not allow a transfer. Knot DNS says BADKEY where an ACL does not
-// allow a key that it knows.
+// isRefusal includes BADKEY, which Knot DNS returns if an ACL denies a known key.
 func isRefusal(err error) bool {
 	if rcode, ok := errors.AsType[*RcodeError](err); ok {
 		return refusesTransfer(rcode.Rcode)
@@ -71,11 +69,11 @@ func refusesTransfer(rcode int) bool {
 	return rcode == mdns.RcodeRefused || rcode == mdns.RcodeNotAuth || rcode == mdns.RcodeNotImplemented
 }
 
-// rereadings is how often names are asked for again, where the zone changes meanwhile.
+// rereadings limits how often a zone is read if its serial keeps changing.
 const rereadings = 3
 
 func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
-	key := p.cfg.Key // it selects the view that will be written to
+	key := p.cfg.Key // selects the same view as updates
 	if key.IsZero() {
 		key = p.cfg.Transfer
 	}
@@ -96,7 +94,7 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 		if err != nil {
 			return dns.Snapshot{}, err
 		}
-		found.add(before) // whoever plans must know where the zone begins, to tell its own NS from a delegation
+		found.add(before) // the planner needs the apex to distinguish the zone's NS records from delegations
 		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.list(), Blind: blind}
 		if r.noAny {
 			snapshot.Blind += ". The server does not support ANY queries, so quorate cannot detect conflicting records of other types"
@@ -112,10 +110,10 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 	}
 }
 
-// asker reads a zone by queries.
+// asker reads a zone with individual queries.
 type asker struct {
 	*session
-	noAny bool // the server refuses questions for all types at once
+	noAny bool // the server refuses ANY queries
 }
 
 func (r *asker) soa(ctx context.Context) (*mdns.SOA, error) {
@@ -132,7 +130,6 @@ func (r *asker) soa(ctx context.Context) (*mdns.SOA, error) {
 		"name matches that server's configuration", r.p.cfg.Server, r.zone)
 }
 
-// read asks for all that may matter to the names.
 func (r *asker) read(ctx context.Context, names []string) (sets, error) {
 	questions := r.questions(names)
 	replies, err := r.ask(ctx, questions)
@@ -157,8 +154,7 @@ func (r *asker) read(ctx context.Context, names []string) (sets, error) {
 	return all, err
 }
 
-// add takes up what an answer tells: records of the name itself, a DNAME above it, or the delegation
-// that it is below of (RFC 1034 §4.3.2).
+// add collects the name's own records, or a DNAME or delegation above it (RFC 1034 §4.3.2).
 func (r *asker) add(found sets, name string, reply *mdns.Msg) error {
 	if !reply.Authoritative {
 		cut := false
@@ -187,8 +183,8 @@ func (r *asker) add(found sets, name string, reply *mdns.Msg) error {
 	return nil
 }
 
-// questions are, sorted and each once: every type that we write, at the names and at their ownership records; the
-// wildcards that could answer for them; delegations and redirections above them.
+// questions returns sorted, unique questions for the names' records, their ownership records, and the wildcards, delegations and DNAMEs
+// above them.
 func (r *asker) questions(names []string) []mdns.Question {
 	seen := map[mdns.Question]bool{}
 	add := func(name string, types ...uint16) {

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// Where a transfer is refused, names are asked for, with all that may stand in their way.
 func TestReadByQueries(t *testing.T) {
 	var said strings.Builder
 	for _, test := range []struct {
@@ -67,7 +66,7 @@ func TestReadByQueries(t *testing.T) {
 				"bank-0.use1.contract.example.com. A",
 				"bank-1.use1.contract.example.com. CNAME",
 				"bank-2.use1.contract.example.com. MX",
-				"contract.example.com. SOA", // without it, nobody can tell a delegation from the zone's own NS
+				"contract.example.com. SOA", // distinguishes the zone's NS records from delegations
 				"euw1.contract.example.com. NS",
 			}
 			if !slices.Equal(got, want) || snapshot.Serial != 1 {
@@ -79,7 +78,7 @@ func TestReadByQueries(t *testing.T) {
 	golden.Assert(t, said.String(), "blind-transfer.golden")
 }
 
-// What a wildcard answers for names that do not exist, as far as it reaches, is not theirs: others would have to be asked to give them up.
+// Otherwise unused names would appear to belong to another owner.
 func TestReadByQueriesBesideWildcards(t *testing.T) {
 	names := []string{"bank-0.use1.bank." + origin, "bank-1.use1.bank." + origin, "bank-0.usw1.bank." + origin}
 	for _, test := range []struct {
@@ -118,7 +117,7 @@ func TestReadByQueriesBesideWildcards(t *testing.T) {
 	}
 }
 
-// A zone that the server does not have is told as that, and not as a transfer to be allowed.
+// The error must not suggest allowing transfers.
 func TestReadOfAnUnknownZone(t *testing.T) {
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
 		if m.Question[0].Qtype == mdns.TypeAXFR {
@@ -132,7 +131,7 @@ func TestReadOfAnUnknownZone(t *testing.T) {
 	}
 }
 
-// A delegation below is told by a referral, which has no authority; any other answer without it proves nothing.
+// A referral reveals a delegation. Any other non-authoritative reply is an error.
 func TestQueriesWithoutAuthority(t *testing.T) {
 	referral := ""
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
@@ -159,7 +158,7 @@ func TestQueriesWithoutAuthority(t *testing.T) {
 	}
 }
 
-// A zone that changes while it is asked is asked again, and at last it is said.
+// If the zone keeps changing, the snapshot reports it.
 func TestQueriesOfAChangingZone(t *testing.T) {
 	var said strings.Builder
 	for _, changes := range []int{1, 100} {
@@ -183,7 +182,6 @@ func TestQueriesOfAChangingZone(t *testing.T) {
 	golden.Assert(t, said.String(), "blind-changing.golden")
 }
 
-// Without a key nothing is signed, and the server goes by addresses.
 func TestWithoutAKey(t *testing.T) {
 	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
 		if m.IsTsig() != nil {
@@ -211,7 +209,7 @@ func TestTransferWithAKeyOfItsOwn(t *testing.T) {
 		t.Errorf("signed by %v: %v", signers, err)
 	}
 	p = server.publisher(func(c *rfc2136.Config) { c.Transfer, _ = rfc2136.NewKey("other.", "", secret) })
-	snapshot, err := p.Read(t.Context(), origin, nil) // Knot DNS answers so where its ACL does not allow a key
+	snapshot, err := p.Read(t.Context(), origin, nil) // Knot DNS replies BADKEY if its ACL denies a key
 	if err != nil || !strings.Contains(snapshot.Blind, "BADKEY") {
 		t.Errorf("got %v, %v", snapshot, err)
 	}

@@ -11,14 +11,13 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// setKey identifies a record set; name is canonical.
+// setKey identifies a record set by canonical name and type.
 type setKey struct {
 	name  string
 	rtype dns.Type
 }
 
-// recordsOf are the records of a set, sorted by value, and these values as a server prints them, each once.
-// An error names the value that is none of its type.
+// recordsOf returns a set's records and their canonical values, sorted and deduplicated.
 func recordsOf(name string, rtype dns.Type, ttl int, values []string) ([]mdns.RR, []string, error) {
 	rrs := make(map[string]mdns.RR, len(values))
 	texts := make([]string, 0, len(values))
@@ -62,8 +61,8 @@ func recordOf(name string, rtype dns.Type, ttl int, value string) (mdns.RR, erro
 	return rr, nil
 }
 
-// plainRecord is an address, or a text that is written plainly; nil for anything else. Nearly all records are
-// of these, and the library takes long to parse a line of a zone file.
+// plainRecord is a fast path for addresses and unescaped TXT values, because the library's zone file parser is slow. It returns nil for
+// anything else.
 func plainRecord(name string, code uint16, ttl int, value string) mdns.RR {
 	header := mdns.RR_Header{Name: name, Rrtype: code, Class: mdns.ClassINET, Ttl: uint32(ttl)}
 	if code == mdns.TypeTXT {
@@ -84,7 +83,7 @@ func plainRecord(name string, code uint16, ttl int, value string) mdns.RR {
 	return nil
 }
 
-// isPlain tells that a text is written as it is, without escapes (RFC 1035 §5.1).
+// isPlain follows RFC 1035 §5.1.
 func isPlain(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
@@ -94,7 +93,7 @@ func isPlain(text string) bool {
 	return true
 }
 
-// typeCode is a type's number; unknown types are written TYPE123 (RFC 3597 §5).
+// typeCode also accepts the form TYPE123 (RFC 3597 §5).
 func typeCode(t dns.Type) (uint16, bool) {
 	if code, ok := mdns.StringToType[strings.ToUpper(string(t))]; ok {
 		return code, true
@@ -106,7 +105,7 @@ func typeCode(t dns.Type) (uint16, bool) {
 
 func typeOf(rr mdns.RR) dns.Type { return dns.Type(mdns.Type(rr.Header().Rrtype).String()) }
 
-// valueOf is a record's data as dns.RecordSet has it: names in it in lower case. It may change the record.
+// valueOf returns a record's value for dns.RecordSet, with names in lower case. It may modify rr.
 func valueOf(rr mdns.RR) string {
 	switch rr := rr.(type) {
 	case *mdns.A:
@@ -135,15 +134,15 @@ func valueOf(rr mdns.RR) string {
 	return strings.TrimPrefix(rr.String(), rr.Header().String())
 }
 
-// sets gathers records into sets, their values sorted, each once.
+// sets groups records into sets with sorted, unique values.
 type sets map[setKey]*dns.RecordSet
 
-// add takes a record in; those that a signed zone's server makes by itself are none of a zone's content.
+// add ignores server-generated DNSSEC records.
 func (s sets) add(rr mdns.RR) {
 	if rr.Header().Class != mdns.ClassINET || madeBySigner(rr.Header().Rrtype) {
 		return
 	}
-	if h, ok := rr.(*mdns.HINFO); ok && h.Cpu == "RFC8482" { // an answer to ANY that says nothing, RFC 8482 §4.2
+	if h, ok := rr.(*mdns.HINFO); ok && h.Cpu == "RFC8482" { // a placeholder answer to ANY (RFC 8482 §4.2)
 		return
 	}
 	key := setKey{dns.Canonical(rr.Header().Name), typeOf(rr)}
@@ -152,14 +151,14 @@ func (s sets) add(rr mdns.RR) {
 		set = &dns.RecordSet{Name: key.name, Type: key.rtype, TTL: int(rr.Header().Ttl)}
 		s[key] = set
 	}
-	set.TTL = min(set.TTL, int(rr.Header().Ttl)) // one TTL a set, RFC 2181 §5.2
+	set.TTL = min(set.TTL, int(rr.Header().Ttl)) // one TTL per set (RFC 2181 §5.2)
 	value := valueOf(rr)
 	if i, known := slices.BinarySearch(set.Values, value); !known {
 		set.Values = slices.Insert(set.Values, i, value)
 	}
 }
 
-// addOwn takes in the records of an answer that are of the name itself, and not of one that an alias leads to.
+// addOwn ignores the records of CNAME targets.
 func (s sets) addOwn(name string, reply *mdns.Msg) {
 	for _, rr := range reply.Answer {
 		if sameName(rr.Header().Name, name) {
@@ -168,7 +167,6 @@ func (s sets) addOwn(name string, reply *mdns.Msg) {
 	}
 }
 
-// list are the sets by name and type.
 func (s sets) list() []dns.RecordSet {
 	list := make([]dns.RecordSet, 0, len(s))
 	for _, set := range s {
@@ -178,7 +176,7 @@ func (s sets) list() []dns.RecordSet {
 	return list
 }
 
-// typePrivate is where BIND keeps the state of signing (RFC 6895 §3.1 private use; BIND's sig-signing-type).
+// typePrivate is BIND's default sig-signing-type, in the private-use range (RFC 6895 §3.1).
 const typePrivate = 65534
 
 func madeBySigner(rtype uint16) bool {
@@ -189,8 +187,8 @@ func madeBySigner(rtype uint16) bool {
 	return false
 }
 
-// sameName compares names as RFC 4343 has it.
+// sameName compares names case-insensitively (RFC 4343).
 func sameName(a, b string) bool { return dns.Canonical(a) == dns.Canonical(b) }
 
-// within tells by labels whether a name is in a zone: xexample.com is not in example.com.
+// within compares whole labels: xexample.com is not in example.com.
 func within(zone, name string) bool { return mdns.IsSubDomain(zone, name) }

@@ -10,10 +10,10 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// errLost is that a request was sent and no reply came: whether it was carried out is not known.
+// errLost means that a request was sent and may or may not have been processed.
 var errLost = errors.New("no response received")
 
-// session is what one call asks a server: over one connection, opened anew where it breaks.
+// session is the connection of one Read or Apply call. It reconnects when needed.
 type session struct {
 	p    *Publisher
 	zone string
@@ -35,7 +35,6 @@ func (s *session) close() {
 	}
 }
 
-// connect is the connection in use, or a new one.
 func (s *session) connect(ctx context.Context) (*connection, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,15 +53,13 @@ func (s *session) connect(ctx context.Context) (*connection, error) {
 	return s.conn, nil
 }
 
-// request is a question under way.
 type request struct {
 	msg    *mdns.Msg
-	chain  *chain // of its signatures
+	chain  *chain
 	answer chan []byte
 }
 
-// send signs messages and sends them at once. Where the connection breaks on the way, some may have been carried out
-// and answered all the same: receive tells of each.
+// send sends all messages in one write. If the write fails, some may still be processed and answered, so call receiveAndVerify for each.
 func (s *session) send(ctx context.Context, msgs []*mdns.Msg) (*connection, []request, error) {
 	c, err := s.connect(ctx)
 	if err != nil {
@@ -87,8 +84,7 @@ func (s *session) send(ctx context.Context, msgs []*mdns.Msg) (*connection, []re
 	return c, requests, nil
 }
 
-// receive is the reply to a request, verified. What fails on the way has errLost in its error; what was
-// received and cannot be believed has not.
+// receive returns a request's verified reply. Transport errors wrap errNoResponse; invalid replies do not.
 func (s *session) receive(ctx context.Context, c *connection, r request) (*mdns.Msg, error) {
 	wire, err := c.wait(ctx, r.answer)
 	if err != nil {
@@ -107,7 +103,7 @@ func (s *session) receive(ctx context.Context, c *connection, r request) (*mdns.
 	return reply, nil
 }
 
-// exchange sends one message and gives its reply.
+// exchange sends one message and returns its reply.
 func (s *session) exchange(ctx context.Context, m *mdns.Msg) (*mdns.Msg, error) {
 	c, requests, err := s.send(ctx, []*mdns.Msg{m})
 	if err != nil {
@@ -116,8 +112,8 @@ func (s *session) exchange(ctx context.Context, m *mdns.Msg) (*mdns.Msg, error) 
 	return s.receive(ctx, c, requests[0])
 }
 
-// believedUnsigned are the rcodes that servers send unsigned, where they do not come as far as the
-// signature (RFC 8945 §5.2, RFC 2136 §3.1). All of them only stop us.
+// believedUnsigned reports whether servers send this rcode unsigned when they fail before accepting the signature (RFC 8945 §5.2, RFC
+// 2136 §3.1). All of these are failures, so trusting them is safe.
 func believedUnsigned(rcode int) bool {
 	switch rcode {
 	case mdns.RcodeFormatError, mdns.RcodeServerFailure, mdns.RcodeNotImplemented, mdns.RcodeRefused, mdns.RcodeNotAuth:
@@ -130,7 +126,7 @@ func (s *session) rcodeError(verb string, rcode int, unsigned bool) error {
 	return &RcodeError{Server: s.p.cfg.Server, Zone: s.zone, Verb: verb, Key: keyText(s.key), Rcode: rcode, Unsigned: unsigned}
 }
 
-// isUnsigned tells whether a reply lacks the signature that its request had.
+// isUnsigned reports whether a signed request got an unsigned reply.
 func (s *session) isUnsigned(reply *mdns.Msg) bool { return !s.key.IsZero() && reply.IsTsig() == nil }
 
 func keyText(key Key) string {
@@ -140,11 +136,9 @@ func keyText(key Key) string {
 	return "key " + key.Name
 }
 
-// atOnce is how many questions are sent in one go.
 const atOnce = 256
 
-// ask puts questions to the server itself (no recursion; RFC 1035 §4.1.1) and gives the replies in their
-// order. A connection that breaks, or a server that fails for a moment, is asked again.
+// ask sends non-recursive queries (RFC 1035 §4.1.1) and returns the replies in order. It retries transient failures.
 func (s *session) ask(ctx context.Context, questions []mdns.Question) ([]*mdns.Msg, error) {
 	replies := make([]*mdns.Msg, 0, len(questions))
 	for some := range slices.Chunk(questions, atOnce) {
@@ -157,8 +151,7 @@ func (s *session) ask(ctx context.Context, questions []mdns.Question) ([]*mdns.M
 	return replies, nil
 }
 
-// askAgain asks until every question has its answer. A server may end a connection after so many questions (RFC 7766
-// §6.2.4), and is asked for the rest over the next one: only where that brings nothing new, patience runs out.
+// askAgain counts only attempts without progress, because a server may close each connection after a number of queries (RFC 7766 §6.2.4).
 func (s *session) askAgain(ctx context.Context, questions []mdns.Question) ([]*mdns.Msg, error) {
 	replies := make([]*mdns.Msg, len(questions))
 	for attempt := 1; ; attempt++ {
@@ -182,7 +175,6 @@ func (s *session) askAgain(ctx context.Context, questions []mdns.Question) ([]*m
 	}
 }
 
-// passing tells whether the same request may succeed a moment later.
 func passing(err error) bool {
 	if rcode, ok := errors.AsType[*RcodeError](err); ok {
 		return rcode.Rcode == mdns.RcodeServerFailure
@@ -191,7 +183,7 @@ func passing(err error) bool {
 	return unsent || errors.Is(err, errLost)
 }
 
-// askOnce puts the questions that have no reply yet, and tells how many got theirs. The error is why others did not.
+// askOnce sends the questions that have no reply yet. It returns how many were answered, and why the others were not.
 func (s *session) askOnce(ctx context.Context, questions []mdns.Question, replies []*mdns.Msg) (answered int, err error) {
 	var open []int
 	var msgs []*mdns.Msg
@@ -215,7 +207,7 @@ func (s *session) askOnce(ctx context.Context, questions []mdns.Question, replie
 			replies[i] = reply
 			answered++
 		case !passing(failure):
-			c.end(failure) // the other answers find nobody any more
+			c.end(failure) // the remaining responses have no receiver
 			return answered, failure
 		case err == nil:
 			err = failure
@@ -224,12 +216,12 @@ func (s *session) askOnce(ctx context.Context, questions []mdns.Question, replie
 	return answered, err
 }
 
-// isRefusedAny tells of a server that answers no question for all types at once, as some do (RFC 8482). That says nothing of the name.
+// isRefusedAny detects a server that refuses ANY queries (RFC 8482), which implies nothing about the name.
 func isRefusedAny(reply *mdns.Msg, q mdns.Question) bool {
 	return q.Qtype == mdns.TypeANY && (reply.Rcode == mdns.RcodeRefused || reply.Rcode == mdns.RcodeNotImplemented)
 }
 
-// checkAnswer is nil for NOERROR and NXDOMAIN, in reply to that very question, and for a refused ANY.
+// checkAnswer accepts NOERROR or NXDOMAIN for the same question, and a refused ANY query.
 func (s *session) checkAnswer(reply *mdns.Msg, q mdns.Question) error {
 	if isRefusedAny(reply, q) {
 		return nil

@@ -14,13 +14,13 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// transfer reads a whole zone (AXFR, RFC 5936), or fails: whatever goes wrong on the way, nothing of it is used.
+// transfer reads a whole zone (AXFR, RFC 5936). It never returns a partial result.
 func (p *Publisher) transfer(ctx context.Context, zone string) (dns.Snapshot, error) {
 	conn, err := p.dial(ctx)
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // reading ends by it
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // unblocks reads
 	defer conn.Close()                                          //nolint:errcheck // it was only read
 	r, err := p.transferOver(&pacedConn{conn: conn, timeout: p.cfg.Timeout}, zone)
 	if err != nil {
@@ -53,7 +53,7 @@ func (p *Publisher) transferError(zone string, err error) error {
 	return fmt.Errorf("cannot transfer DNS zone %s: %w", zone, p.placed(err))
 }
 
-// pacedConn ends where nothing moves for a while.
+// pacedConn renews the deadline before every read and write.
 type pacedConn struct {
 	conn    net.Conn
 	timeout time.Duration
@@ -73,7 +73,7 @@ func (c *pacedConn) Write(b []byte) (int, error) {
 	return c.conn.Write(b)
 }
 
-// transferReader gathers the messages of a transfer.
+// transferReader collects the records of a zone transfer.
 type transferReader struct {
 	zone  string
 	id    uint16
@@ -81,11 +81,11 @@ type transferReader struct {
 	sets  sets
 
 	messages int
-	first    *mdns.SOA // the zone's, which begins and ends the transfer (RFC 5936 §2.2)
+	first    *mdns.SOA // starts and ends the transfer (RFC 5936 §2.2)
 	done     bool
 }
 
-// read takes messages until the transfer is complete and signed to its end.
+// read reads until the transfer ends with a signed message.
 func (r *transferReader) read(stream io.Reader) error {
 	for !r.done {
 		wire, err := readMessage(stream)
@@ -126,8 +126,8 @@ func (r *transferReader) message(wire []byte) error {
 	return nil
 }
 
-// checkHeader does not ask for the AA bit, which Knot DNS 3.2 leaves out of transfers (RFC 5936 §2.2.1 demands it): only
-// who holds a zone can transfer it.
+// checkHeader does not require the AA bit, which Knot DNS 3.2 omits from transfers despite RFC 5936 §2.2.1. Only a server that has the
+// zone can transfer it.
 func (r *transferReader) checkHeader(m *mdns.Msg) error {
 	switch {
 	case !m.Response || m.Opcode != mdns.OpcodeQuery || m.Id != r.id:
@@ -146,7 +146,7 @@ func (r *transferReader) record(rr mdns.RR) error {
 	switch {
 	case r.done:
 		return errors.New("the transfer contains records after the final SOA record")
-	case rr.Header().Class != mdns.ClassINET: // a zone is of one class, RFC 1034 §4.2
+	case rr.Header().Class != mdns.ClassINET: // a zone has a single class (RFC 1034 §4.2)
 		return fmt.Errorf("the transfer contains %s with class %s, expected IN", rr.Header().Name, mdns.Class(rr.Header().Class))
 	case r.first == nil && !isSOA:
 		return errors.New("the transfer does not begin with the zone's SOA record")

@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// stream makes the messages of a transfer, signed as RFC 8945 §5.3.1 has it, by code of its own.
+// stream builds the messages of a transfer, with an independent implementation of RFC 8945 §5.3.1.
 type stream struct {
 	t        *testing.T
 	id       uint16
@@ -53,7 +53,7 @@ func (s *stream) message(rrs []string, change ...func(*mdns.Msg)) []byte {
 	return wire
 }
 
-// record reads addresses by itself, since the library takes long for many.
+// record has a fast path for A records, because the library's parser is slow.
 func (s *stream) record(line string) mdns.RR {
 	if name, ip, ok := strings.Cut(line, " 10 IN A "); ok {
 		header := mdns.RR_Header{Name: name, Rrtype: mdns.TypeA, Class: mdns.ClassINET, Ttl: 10}
@@ -116,7 +116,6 @@ func addresses(from, n int) []string {
 	return lines
 }
 
-// transferring is a primary that answers a transfer with a stream, and nothing else.
 func transferring(t *testing.T, make func(s *stream) *stream) *primary {
 	t.Helper()
 	return startPrimary(t, answering(t, make))
@@ -148,7 +147,6 @@ func TestTransferOfSparselySignedMessages(t *testing.T) {
 	}
 }
 
-// Whatever is wrong with a transfer, nothing of it is used.
 func TestBadTransfers(t *testing.T) {
 	end := []string{soa}
 	var said strings.Builder
@@ -170,12 +168,12 @@ func TestBadTransfers(t *testing.T) {
 		}},
 		{"an unsigned message was changed", func(s *stream) *stream {
 			s.signed(end).plain(addresses(0, 10)).signed(end)
-			s.out[1][len(s.out[1])-1]++ // an address of the unsigned message
+			s.out[1][len(s.out[1])-1]++ // corrupt an address in the unsigned message
 			return s
 		}},
 		{"a message is missing", func(s *stream) *stream {
 			s.signed(end).plain(addresses(0, 10)).plain(addresses(10, 10)).signed(end)
-			s.out = slices.Delete(s.out, 1, 2) // a message is missing
+			s.out = slices.Delete(s.out, 1, 2)
 			return s
 		}},
 		{"SERVFAIL amid it", func(s *stream) *stream {
@@ -212,7 +210,7 @@ func TestBadTransfers(t *testing.T) {
 		{"no message", func(s *stream) *stream { return s }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { // so that clocks differ by exactly as much as they should
+			synctest.Test(t, func(t *testing.T) { // virtual time makes the clock skew exact
 				server := newPrimary(t, answering(t, test.make))
 				snapshot, err := server.publisher(server.inMemory).Read(t.Context(), origin, []string{"a." + origin})
 				if err == nil || len(snapshot.Sets) != 0 {
@@ -243,7 +241,7 @@ func TestTransferOfALargeZone(t *testing.T) {
 	}
 }
 
-// What a signing server adds is none of the zone's content; names are folded, unknown types kept.
+// DNSSEC records are dropped, names are lower-cased, and unknown types are kept.
 func TestWhatATransferHolds(t *testing.T) {
 	server := transferring(t, func(s *stream) *stream {
 		return s.signed([]string{

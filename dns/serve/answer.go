@@ -2,21 +2,19 @@ package serve
 
 import mdns "github.com/miekg/dns"
 
-// udpSize is the largest answer sent over UDP and the size we advertise: what
-// passes any path without fragments (DNS flag day 2020).
+// udpSize is the largest UDP response, and the advertised EDNS size. It avoids IP fragmentation (DNS Flag Day 2020).
 const udpSize = 1232
 
-// Transport is how a query came, which bounds the size of its answer.
+// Transport is the protocol of a query, which limits the size of its response.
 type Transport int
 
-// The transports of a query.
+// The supported transports.
 const (
 	UDP Transport = iota
 	TCP
 )
 
-// Answer is the reply to a query, ready to be sent; it is never nil. It uses no
-// socket and no clock and may be called concurrently.
+// Answer returns the response to a query, never nil. It does no I/O and is safe for concurrent use.
 func (z *Zone) Answer(query *mdns.Msg, transport Transport) *mdns.Msg {
 	reply := new(mdns.Msg).SetReply(query)
 	if acceptEDNS(query, reply) && acceptQuestion(query, reply) {
@@ -26,8 +24,8 @@ func (z *Zone) Answer(query *mdns.Msg, transport Transport) *mdns.Msg {
 	return reply
 }
 
-// acceptEDNS gives the reply an OPT record where the query has one (RFC 6891 §6.1.1), and tells
-// whether the query may be answered: not with several of them or of a version yet to come.
+// acceptEDNS adds an OPT record to the reply if the query has one (RFC 6891 §6.1.1). It sets an error rcode and returns false for
+// multiple OPT records or an unsupported EDNS version.
 func acceptEDNS(query, reply *mdns.Msg) bool {
 	var asked []*mdns.OPT
 	for _, rr := range query.Extra {
@@ -41,7 +39,7 @@ func acceptEDNS(query, reply *mdns.Msg) bool {
 	opt := &mdns.OPT{Hdr: mdns.RR_Header{Name: ".", Rrtype: mdns.TypeOPT}}
 	opt.SetUDPSize(udpSize)
 	if asked[0].Do() {
-		opt.SetDo() // RFC 3225 §3: copied, though nothing here is signed
+		opt.SetDo() // RFC 3225 §3: echo DO, although the zone is unsigned
 	}
 	reply.Extra = append(reply.Extra, opt)
 	switch {
@@ -53,8 +51,8 @@ func acceptEDNS(query, reply *mdns.Msg) bool {
 	return reply.Rcode == mdns.RcodeSuccess
 }
 
-// acceptQuestion refuses what this server does not do: other operations (updates,
-// notifies), other classes, transfers, and types that no record has.
+// acceptQuestion sets an error rcode and returns false for anything but one ordinary query: other opcodes or classes, zone transfers and
+// meta types.
 func acceptQuestion(query, reply *mdns.Msg) bool {
 	switch {
 	case query.Opcode != mdns.OpcodeQuery:
@@ -80,7 +78,7 @@ func typeRcode(qtype uint16) int {
 	}
 }
 
-// resolve fills in the answer to one question about records, of a set that is larger than so many octets only what shows that it is.
+// resolve fills in the reply to q. It unpacks an RRset only far enough to exceed maxSize, which triggers truncation.
 func (s *snapshot) resolve(reply *mdns.Msg, q mdns.Question, most int) {
 	name, ok := appendName(nil, q.Name)
 	if !ok || !isBelow(lower(name), s.apex) {
@@ -101,14 +99,14 @@ func (s *snapshot) resolve(reply *mdns.Msg, q mdns.Question, most int) {
 		reply.Ns = append(reply.Ns, s.soa(NegativeTTL))
 		return
 	}
-	// The owner is the name as it was asked, letter case included: resolvers check it against forgery ("0x20").
+	// Echo the question's letter case, which resolvers check to detect spoofing (DNS 0x20).
 	reply.Answer = asked.rrs(q.Name, most)
 	if q.Qtype == mdns.TypeNS {
 		reply.Extra = append(s.glue(), reply.Extra...)
 	}
 }
 
-// lookup is the set of a type; for ANY it is the first of those that exist (RFC 8482 §4.1).
+// lookup returns the RRset of a type, or the first RRset for ANY (RFC 8482 §4.1).
 func (e entry) lookup(qtype uint16) (set, bool) {
 	if qtype == mdns.TypeANY {
 		for s := range e.each() {
@@ -118,7 +116,7 @@ func (e entry) lookup(qtype uint16) (set, bool) {
 	return e.of(qtype)
 }
 
-// glue are the addresses of the zone's own name server.
+// glue returns the address records of the zone's DNS server.
 func (s *snapshot) glue() []mdns.RR {
 	name, _ := appendName(nil, s.server())
 	server, _ := s.find(name)
@@ -131,14 +129,12 @@ func (s *snapshot) glue() []mdns.RR {
 	return out
 }
 
-// limit cuts a reply to what the client takes and sets TC where something was cut
-// (RFC 2181 §9, RFC 6891 §6.2.5).
+// limit cuts a reply to the client's size limit, and sets TC if it dropped records (RFC 2181 §9, RFC 6891 §6.2.5).
 func limit(query, reply *mdns.Msg, transport Transport) {
 	reply.Truncate(sizeLimit(query, transport))
 	reply.Compress = true
 }
 
-// sizeLimit is how large a reply may be.
 func sizeLimit(query *mdns.Msg, transport Transport) int {
 	if transport == TCP {
 		return mdns.MaxMsgSize

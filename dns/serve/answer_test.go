@@ -17,7 +17,7 @@ import (
 
 const origin = "bank.db.example.com."
 
-// bank is two regions of one cluster each, use1 with two replicas, euw1 with one.
+// bank has two regions with one cluster each: use1 with two replicas and euw1 with one.
 func bank() *regions.Topology {
 	return &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"},
@@ -40,7 +40,7 @@ func endpoint(cluster string, ordinal int, ips ...string) dns.Endpoint {
 	return dns.Endpoint{Replica: id(cluster, ordinal), PodUID: fmt.Sprintf("%s-%d", cluster, ordinal), IPs: ips}
 }
 
-// contents: use1/bank-0 has both families, use1/bank-1 has no pod, euw1 was never read.
+// In partlySyncedContents, use1/bank-0 is dual-stack, use1/bank-1 has no pod, and euw1 was never synced.
 func contents() serve.Contents {
 	return serve.Contents{
 		Topology:  bank(),
@@ -61,7 +61,7 @@ func question(name string, qtype uint16) *mdns.Msg {
 	return m
 }
 
-// brief is a reply in one line: rcode, flags, and the sections that are not empty.
+// brief formats the rcode, flags and non-empty sections on one line.
 func brief(m *mdns.Msg) string {
 	out := []string{mdns.RcodeToString[m.Rcode]}
 	for _, flag := range []struct {
@@ -162,8 +162,6 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-// TestEmptyNonTerminal: without any pod ns1's parent exists, and so does a cluster of which
-// only a name below it is declared.
 func TestEmptyNonTerminal(t *testing.T) {
 	c := contents()
 	c.Topology.Spec.DNS.Zone = "db.example.com"
@@ -172,10 +170,10 @@ func TestEmptyNonTerminal(t *testing.T) {
 	c.Endpoints = []dns.Endpoint{endpoint("use1.deep", 0, "10.1.0.4")}
 	zone := serve.NewZone(c, fixed(1))
 	for name, want := range map[string]string{
-		"deep.db.example.com.":             "NOERROR", // owns nothing, use1.deep below it does
+		"deep.db.example.com.":             "NOERROR", // no records, but use1.deep has some
 		"bank-0.use1.deep.db.example.com.": "NOERROR",
 		"shallow.db.example.com.":          "NXDOMAIN",
-		"ns1.db.example.com.":              "NOERROR", // the zone names it, its address is not known
+		"ns1.db.example.com.":              "NOERROR", // named by the NS record, but without an address
 	} {
 		for _, qtype := range []uint16{mdns.TypeTXT, mdns.TypeMX} {
 			reply := zone.Answer(question(name, qtype), serve.UDP)
@@ -248,7 +246,6 @@ func TestEDNS(t *testing.T) {
 	}
 }
 
-// TestAnswersShareNothing: a caller that alters one reply does not alter the next.
 func TestAnswersShareNothing(t *testing.T) {
 	zone := serve.NewZone(contents(), fixed(1))
 	for _, q := range []*mdns.Msg{question("bank-0.use1."+origin, mdns.TypeA), question("none."+origin, mdns.TypeA)} {

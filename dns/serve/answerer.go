@@ -8,7 +8,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// answerer turns the octets of queries into those of replies; each reader of queries has its own.
+// answerer turns wire-format queries into wire-format replies. Each goroutine that reads queries has its own.
 type answerer struct {
 	zone     *Zone
 	keys     keyring
@@ -17,7 +17,7 @@ type answerer struct {
 	q        fastQuery
 }
 
-// reply appends the reply to a query; nothing where none must be given.
+// reply appends the reply to a query, or nothing if the message must be ignored.
 func (a *answerer) reply(dst, query []byte, transport Transport) []byte {
 	if a.q.parse(query, transport) {
 		if out, rcode, ok := a.zone.current.Load().answerFast(dst, query, &a.q); ok {
@@ -32,13 +32,13 @@ func (a *answerer) reply(dst, query []byte, transport Transport) []byte {
 	return a.answerSlowly(dst, asked, transport)
 }
 
-// asked is a query as the slow path reads it.
+// asked is a query unpacked for the slow path, with the result of its TSIG check.
 type asked struct {
 	*mdns.Msg
 	signed signature
 }
 
-// qtype is the type asked for, 0 where there is no question.
+// qtype returns the query type, or 0 if there is no question.
 func (q asked) qtype() uint16 {
 	if len(q.Question) == 0 {
 		return 0
@@ -46,7 +46,7 @@ func (q asked) qtype() uint16 {
 	return q.Question[0].Qtype
 }
 
-// read takes a query apart and checks its signature; false where it is none.
+// read unpacks a query and verifies its signature. It returns false if the message is not a valid query.
 func (a *answerer) read(wire []byte) (asked, bool) {
 	if len(wire) < headerSize || wire[2]&bitResponse != 0 {
 		return asked{}, false
@@ -58,8 +58,7 @@ func (a *answerer) read(wire []byte) (asked, bool) {
 	return asked{m, a.keys.check(wire, m)}, true
 }
 
-// unreadable is the reply to what cannot be read: an error where it may be a query (RFC 1035 §4.1.1), nothing to a reply,
-// or two servers could keep each other busy.
+// unreadable appends FORMERR for an unparsable query (RFC 1035 §4.1.1). It ignores responses, so that two servers cannot loop.
 func (a *answerer) unreadable(dst, wire []byte) []byte {
 	a.counters.dropped(droppedMalformed)
 	if len(wire) < headerSize || wire[2]&bitResponse != 0 {
@@ -69,7 +68,6 @@ func (a *answerer) unreadable(dst, wire []byte) []byte {
 	return append(dst, wire[0], wire[1], bitResponse|wire[2]&opcodeAndRecursion, mdns.RcodeFormatError, 0, 0, 0, 0, 0, 0, 0, 0)
 }
 
-// answerSlowly appends the reply to a query that is more than the fast path takes.
 func (a *answerer) answerSlowly(dst []byte, query asked, transport Transport) []byte {
 	reply := query.signed.refusal(query.Msg)
 	if reply == nil {
@@ -78,7 +76,7 @@ func (a *answerer) answerSlowly(dst []byte, query asked, transport Transport) []
 	return a.send(dst, query, reply, transport)
 }
 
-// send appends a reply, signed where the query was, and with an OPT record where that has one, refusals included (RFC 6891 §6.1.1).
+// send appends a reply, with TSIG and OPT records if the query had them. This includes errors (RFC 6891 §6.1.1).
 func (a *answerer) send(dst []byte, query asked, reply *mdns.Msg, transport Transport) []byte {
 	if query.IsEdns0() != nil && reply.IsEdns0() == nil {
 		reply.SetEdns0(udpSize, false)
@@ -100,7 +98,8 @@ func (a *answerer) send(dst []byte, query asked, reply *mdns.Msg, transport Tran
 	return append(dst, wire...)
 }
 
-// truncated appends a reply that says no more than to come again over TCP; nothing where the query is no plain one.
+// truncated appends an empty reply with TC set, so that the client retries over TCP. It appends nothing if the fast path cannot parse the
+// query.
 func (a *answerer) truncated(dst, query []byte) []byte {
 	if !a.q.parse(query, UDP) {
 		return dst
@@ -118,9 +117,8 @@ func (a *answerer) truncated(dst, query []byte) []byte {
 	return dst
 }
 
-// wellFormed tells of a message that was unpacked from wire whether it holds what its header counts, and each meta record where
-// it belongs: OPT among the additional records (RFC 6891 §6.1.1), TSIG as the last of them and once (RFC 8945 §5.1).
-// Unpacking is more lenient; a signature passed over would make a query one that nobody signed.
+// wellFormed reports whether the header counts match the unpacked message, OPT appears only in the additional section (RFC 6891 §6.1.1),
+// and TSIG only as its last record (RFC 8945 §5.1). Unpack is more lenient, and would treat a query with a misplaced TSIG as unsigned.
 func wellFormed(wire []byte, m *mdns.Msg) bool {
 	for i, held := range []int{len(m.Question), len(m.Answer), len(m.Ns), len(m.Extra)} {
 		if int(binary.BigEndian.Uint16(wire[4+2*i:])) != held {

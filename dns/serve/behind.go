@@ -13,22 +13,21 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 )
 
-// behindPause is how long a watch is given at first to tell what its cluster has answered; it doubles.
 const behindPause = 10 * time.Millisecond
 
-// Behind asks every cluster that is thought to be watched what is so now, and waits until its watch has told that, too. It returns the
-// clusters, sorted, of which that is not so once ctx is done, or that do not answer: what is known of them may be old. What View gives
-// of the others afterwards is at least as new as the call.
+// Behind lists the EndpointSlices of every cluster whose watch appears healthy, and waits for the watch to catch up with the list. It
+// returns the sorted names of those that are unreachable or have not caught up when ctx is done. For the others, View is afterwards at
+// least as recent as this call.
 func (s *Server) Behind(ctx context.Context) []string {
 	errs := make([]error, len(s.watchers))
 	var group sync.WaitGroup
 	for i, w := range s.watchers {
-		if w.status().Err == nil { // else it is known to be unknown
+		if w.status().Err == nil { // otherwise it is already known to be stale
 			group.Go(func() { errs[i] = w.catchUp(ctx) })
 		}
 	}
 	group.Wait()
-	s.rebuild() // the follower may not have come to it yet
+	s.rebuild() // rebuildLoop may not have run yet
 	var out []string
 	for i, err := range errs {
 		if err != nil {
@@ -61,7 +60,7 @@ func (w *watcher) catchUp(ctx context.Context) error {
 	}
 }
 
-// knows tells whether what the watch has told is at least as new as a list.
+// knows reports whether the watch cache is at least as recent as list.
 func (w *watcher) knows(list *discoveryv1.EndpointSliceList) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,13 +74,13 @@ func (w *watcher) knows(list *discoveryv1.EndpointSliceList) bool {
 	}
 	for name, held := range w.slices.slices {
 		if !listed[name] && !asNew(held.ResourceVersion, list.ResourceVersion) {
-			return false // it is gone
+			return false // the watch has not seen the deletion
 		}
 	}
 	return true
 }
 
-// asNew tells whether one version of a resource is another one, or came after it (KEP-5504).
+// asNew compares two resource versions (KEP-5504).
 func asNew(one, other string) bool {
 	order, err := resourceversion.CompareResourceVersion(one, other)
 	return one == other || err == nil && order > 0

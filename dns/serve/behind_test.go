@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestBehind: a cluster that answers, and whose watch does not tell what it answers, is as unknown as one that does not answer. What the
-// watch tells in time is in the view at once.
+// A cluster whose watch lags is as stale as an unreachable one. Events that arrive in time are in the view on return.
 func TestBehind(t *testing.T) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	use1.cuttable()

@@ -10,7 +10,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// elsewhere accepts connections as if they came from another machine.
+// elsewhere makes connections appear to come from another host.
 type elsewhere struct{ net.Listener }
 
 func (e elsewhere) Accept() (net.Conn, error) {
@@ -22,8 +22,7 @@ type farConn struct{ net.Conn }
 
 func (farConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1} }
 
-// TestConnectionsOfOneClient: there is a most of them, but for a forwarder on the same machine, which asks for all of a
-// cluster's pods at once.
+// Loopback is exempt because a local forwarder queries on behalf of all pods in the cluster.
 func TestConnectionsOfOneClient(t *testing.T) {
 	query, err := new(mdns.Msg).SetQuestion(testZone+".", mdns.TypeSOA).Pack()
 	if err != nil {
@@ -74,7 +73,6 @@ func TestConnectionsOfOneClient(t *testing.T) {
 	}
 }
 
-// TestRepliesWaitForNobody: of what comes together each query is answered, whether the one after it is whole, comes later or is none.
 func TestRepliesWaitForNobody(t *testing.T) {
 	query, err := new(mdns.Msg).SetQuestion(testZone+".", mdns.TypeSOA).Pack()
 	if err != nil {
@@ -92,7 +90,7 @@ func TestRepliesWaitForNobody(t *testing.T) {
 			go func() {
 				defer close(done)
 				c := &stream{streams: group, answerer: a, conn: far}
-				_ = c.serve() // nonsense is an error
+				_ = c.serve() // invalid input returns an error
 				_ = far.Close()
 			}()
 			_ = near.SetDeadline(time.Now().Add(10 * time.Second))
@@ -109,7 +107,6 @@ func TestRepliesWaitForNobody(t *testing.T) {
 	}
 }
 
-// TestProbesOfOneClient: whoever holds connections to the port of the probes has no others' wait.
 func TestProbesOfOneClient(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -125,7 +122,7 @@ func TestProbesOfOneClient(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 		_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
-		_, _ = conn.Write([]byte("GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")) // and stay
+		_, _ = conn.Write([]byte("GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")) // keep the connection open
 		n, _ := conn.Read(make([]byte, 1))
 		return n == 1
 	}

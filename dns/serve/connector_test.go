@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// exchange is a Connector whose client the test changes.
+// exchange is a Connector whose client the test can replace.
 type exchange struct {
 	mu       sync.Mutex
 	client   kubernetes.Interface
@@ -49,8 +49,7 @@ func (e *exchange) set(client kubernetes.Interface) {
 	e.client, e.replaced = client, make(chan struct{})
 }
 
-// TestClientComesLaterAndChanges: without a client nothing is known and nothing denied; one that comes is used
-// at once, and so is one that takes its place; what the first one told is kept until the second has told all.
+// Without a client, names return SERVFAIL. A new client is used immediately, and the old records remain until it has synced.
 func TestClientComesLaterAndChanges(t *testing.T) {
 	use1, euw1, moved := newCluster(t, "use1"), newCluster(t, "euw1"), newCluster(t, "euw1")
 	use1.put(t, "s", slicePod("bank-0", "a", "10.1.0.4"))
@@ -76,8 +75,7 @@ func TestClientComesLaterAndChanges(t *testing.T) {
 	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.3.0.4]")
 }
 
-// TestLogTellsOfTheNextFailure: that credentials were missing first does not keep from the log why those that
-// came are of no use; a failure that goes on is told again, once a minute.
+// An earlier "no credentials" error must not suppress the new client's error. An ongoing failure is logged again after ten minutes.
 func TestLogTellsOfTheNextFailure(t *testing.T) {
 	log := &sharedLog{}
 	var passed atomic.Int64 // minutes
@@ -98,8 +96,7 @@ func TestLogTellsOfTheNextFailure(t *testing.T) {
 	golden.Assert(t, log.lines("WARN"), "log-never-read.golden")
 }
 
-// TestListIsNoWatch: a cluster that may be listed and not watched is read again and again. That is no success each time, in the log or for
-// whoever asks how well it is known.
+// If listing is allowed and watching is forbidden, the repeated lists must not count as recoveries in the log or the status.
 func TestListIsNoWatch(t *testing.T) {
 	euw1 := newCluster(t, "euw1")
 	euw1.put(t, "s", slicePod("bank-0", "b", "10.2.0.4"))

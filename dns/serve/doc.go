@@ -1,22 +1,16 @@
-// Package serve is an authoritative name server for the zone of one deployment:
-// what a pod's address is in any of its clusters is answered from memory, within
-// milliseconds of the cluster's API server telling it.
+// Package serve is the authoritative DNS server for the zone of one deployment. It answers from memory, and reflects a pod's new address
+// within milliseconds of the watch event. Start with Server in server.go.
 //
-// A Source watches the EndpointSlices of one cluster, whose client may come later or change (Connector). Whatever they tell of pods
-// becomes, by dns.Desired, the records of a Zone: an immutable snapshot that queries read
-// without a lock and that a change replaces whole. A Server ties both together and listens
-// on UDP and TCP.
+// A Server watches the EndpointSlices of each Source, converts them to records with [dns.Desired], and serves them over UDP and TCP. Its
+// Zone is an immutable snapshot that queries read without locking and that every change replaces.
 //
-// What is not known is never denied. A cluster that was never read has its names answered
-// SERVFAIL, so that resolvers ask another server and cache nothing for long; a cluster that
-// was read and is unreachable now keeps the records last known. A name that the topology
-// declares and that has no address yet exists: it is answered NOERROR without records (NODATA), and a
-// denial is cached for NegativeTTL at most (RFC 2308 §5).
+// Unknown names never get a negative answer. Names in a cluster that was never synced return SERVFAIL, so that resolvers try another
+// server. A cluster that becomes unreachable keeps its last known records. A declared name without an address returns NODATA. Negative
+// answers are cached for at most NegativeTTL (RFC 2308 §5).
 //
-// Nearly every query is answered from octets that were laid out when the records changed (see fastQuery), the others through
-// Zone.Answer. Secondaries may transfer the zone where Transfers allow it, and are told of changes; a State keeps
-// what is known over restarts; Limits bound what a client may cost.
+// Most queries are answered from precomputed wire-format records (fastpath.go), and the rest by Zone.Answer. Transfers configures zone
+// transfers and NOTIFY, State persists records across restarts, and Limits bounds resource use per client.
 //
-// The server never recurses and takes no updates; it refuses those, and whatever
-// is outside its zone, with an answer (RFC 1035, 2181, 6891, 8482).
+// The server does not recurse or accept updates. It answers updates and queries outside its zone with an error (RFC 1035, 2181, 6891,
+// 8482).
 package serve

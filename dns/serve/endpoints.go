@@ -12,15 +12,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// sliceSet holds the EndpointSlices of one cluster, and when each pod was first seen:
-// slices carry no creation times, and a replica's newest pod is the one to name.
+// sliceSet holds the EndpointSlices of one cluster and the order in which pods first appeared. A replica's name must point to its newest
+// pod, and endpoints have no creation time.
 type sliceSet struct {
 	cluster string
-	pools   map[string][]string // service → the pools that it governs
+	pools   map[string][]string
 	slices  map[types.NamespacedName]*discoveryv1.EndpointSlice
-	seen    map[string]uint64 // pod UID → sequence
+	seen    map[string]uint64 // pod UID → generation
 	round   uint64
-	foreign map[string]bool // managers whose slices are left out → whether that was told
+	foreign map[string]bool // manager of ignored slices → already logged
 }
 
 func newSliceSet(cluster string, services map[string]string) *sliceSet {
@@ -38,7 +38,7 @@ func key(s *discoveryv1.EndpointSlice) types.NamespacedName {
 	return types.NamespacedName{Namespace: s.Namespace, Name: s.Name}
 }
 
-// put keeps a slice, if it belongs to a service that is asked for.
+// put stores a slice if it belongs to a watched Service, and drops it otherwise.
 func (s *sliceSet) put(slice *discoveryv1.EndpointSlice) {
 	if _, ok := s.pools[slice.Labels[discoveryv1.LabelServiceName]]; !ok {
 		delete(s.slices, key(slice))
@@ -50,7 +50,7 @@ func (s *sliceSet) put(slice *discoveryv1.EndpointSlice) {
 	s.slices[key(slice)] = slice
 }
 
-// strangers are the managers whose slices are left out, sorted, each named once.
+// strangers returns the sorted managers of ignored slices that it has not returned before.
 func (s *sliceSet) strangers() (managers []string) {
 	for manager, told := range s.foreign {
 		if !told {
@@ -63,8 +63,7 @@ func (s *sliceSet) strangers() (managers []string) {
 
 func (s *sliceSet) remove(slice *discoveryv1.EndpointSlice) { delete(s.slices, key(slice)) }
 
-// endpoints are the pods of all slices, in the order of the slices' names. Pods that
-// were not there at the last call count as newer than those that were.
+// endpoints returns the pods of all slices, ordered by slice name. Pods that appeared since the last call get a higher Sequence.
 func (s *sliceSet) endpoints() []dns.Endpoint {
 	s.round++
 	seen := map[string]uint64{}
@@ -93,16 +92,15 @@ func (s *sliceSet) endpoints() []dns.Endpoint {
 	return out
 }
 
-// isForeign tells of a slice that something else than Kubernetes itself manages. Meshes and federations (Cilium Cluster
-// Mesh, Karmada) write other clusters' pods into slices of the same Service, under the same hostnames: bank-0 of the
-// one would be answered for that of the other.
+// isForeign reports whether a slice is managed by something other than Kubernetes. Cilium Cluster Mesh and Karmada add other clusters'
+// pods to the same Service under the same hostnames, so a remote bank-0 would be served as the local one.
 func isForeign(slice *discoveryv1.EndpointSlice) bool {
 	manager := slice.Labels[discoveryv1.LabelManagedBy]
 	return manager != "" && !strings.HasSuffix(manager, ".k8s.io")
 }
 
-// endpoint reads one endpoint of the service of some pools; false where it is no replica. Readiness is
-// not asked for: peers must find each other before any of them is ready.
+// endpoint converts an endpoint, or returns false if it is not a replica of one of the pools. It ignores readiness, because peers must
+// resolve each other before they become ready.
 func (s *sliceSet) endpoint(pools []string, e discoveryv1.Endpoint) (dns.Endpoint, bool) {
 	var pod, uid string
 	if e.TargetRef != nil && e.TargetRef.Kind == "Pod" {

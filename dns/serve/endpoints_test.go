@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestPoolsOfOneService: several StatefulSets may share a governing service, such as the
-// voters and the observers of one ensemble.
+// Several StatefulSets can share a governing Service, such as the voters and observers of one ensemble.
 func TestPoolsOfOneService(t *testing.T) {
 	one := newCluster(t, "use1")
 	one.put(t, "s", slicePod("bank-0", "a", "10.1.0.1"), slicePod("bank-0-0", "b", "10.1.0.2"), slicePod("other-0", "c", "10.1.0.3"))
@@ -27,8 +26,7 @@ func TestPoolsOfOneService(t *testing.T) {
 	eventually(t, address, "use1."+origin, "NOERROR[10.1.0.1 10.1.0.2]")
 }
 
-// TestTerminatingGivesWay: of two pods that claim one replica, the one that is not being deleted is named, also where
-// it is the older one (a slice of the other came late); alone, a terminating pod is named until it is gone.
+// The running pod wins even if it was seen first. A terminating pod without a replacement keeps its record until it is gone.
 func TestTerminatingGivesWay(t *testing.T) {
 	one := newCluster(t, "use1")
 	one.put(t, "first", slicePod("bank-0", "a", "10.1.0.1"))
@@ -41,8 +39,7 @@ func TestTerminatingGivesWay(t *testing.T) {
 	eventually(t, address, "bank-0.use1."+origin, "NOERROR[10.1.0.2]")
 }
 
-// TestCopiesOfOtherClusters: Cilium Cluster Mesh and Karmada write other clusters' pods into slices of the same
-// Service, under the same hostnames. They are none of this cluster's, and having them is no lag of its watch.
+// Cilium Cluster Mesh and Karmada add other clusters' pods to the same Service. Ignoring them must not count as watch lag.
 func TestCopiesOfOtherClusters(t *testing.T) {
 	one := newCluster(t, "use1")
 	one.put(t, "hand-made", slicePod("bank-0", "a", "10.1.0.1"))

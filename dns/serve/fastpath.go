@@ -6,43 +6,41 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// The fast path answers what nearly every query is, one question of class IN with or without EDNS,
-// from the octets of the query to those of the reply, without memory of its own. Whatever else comes, and an
-// answer that would not fit, takes the slow path through Zone.Answer; both say the same.
+// The fast path answers the common query (one question of class IN, with or without EDNS) directly in wire format, without allocating.
+// Other queries and oversized answers take the slow path, Zone.Answer. Both give the same answers.
 
-// fastQuery is a query as far as the fast path reads it; it is used again and again.
+// fastQuery holds the fields of a query that the fast path needs. It is reused across queries.
 type fastQuery struct {
 	space [256]byte
-	name  []byte // the name asked for, lower case, in space
+	name  []byte // lowercased, backed by nameBuffer
 	qtype uint16
-	end   int // of the question
-	limit int // octets that the reply may have
+	end   int
+	limit int // of the reply, in bytes
 	edns  bool
-	flag  byte // the octet of the OPT record that holds DO, to be sent back
+	flag  byte // the DO bit of the OPT record, to echo
 }
 
-// Bits of a message's octets 2 and 3, and of the OPT record's flags (RFC 1035 §4.1.1, RFC 4035 §3.1.6, RFC 3225).
+// Flags in header bytes 2 and 3, and in the OPT record (RFC 1035 §4.1.1, RFC 4035 §3.1.6, RFC 3225).
 const (
 	bitResponse, bitAuthoritative, bitRecursionDesired = 0x80, 0x04, 0x01
 	bitAuthentic, bitCheckingDisabled                  = 0x20, 0x10
 	bitDNSSEC                                          = 0x80
 )
 
-// parse reads a query; false where the fast path has no business with it.
+// parse returns false if the query needs the slow path.
 func (q *fastQuery) parse(b []byte, transport Transport) bool {
-	const oneQuestion = 1 << 48 // and no record but one of the last section
+	const oneQuestion = 1 << 48 // and no records, except one additional record
 	return len(b) >= headerSize &&
 		b[2]&^bitRecursionDesired == 0 && b[3]&^(bitAuthentic|bitCheckingDisabled) == 0 &&
 		binary.BigEndian.Uint64(b[4:])&^1 == oneQuestion &&
 		q.parseQuestion(b) && q.parseEDNS(b, transport)
 }
 
-// parseQuestion reads name, type and class.
 func (q *fastQuery) parseQuestion(b []byte) bool {
 	i := headerSize
 	for {
 		if i >= len(b) || b[i] > 63 {
-			return false // cut off, or a pointer
+			return false // truncated, or a compression pointer
 		}
 		n := int(b[i])
 		i += 1 + n
@@ -59,12 +57,12 @@ func (q *fastQuery) parseQuestion(b []byte) bool {
 	return binary.BigEndian.Uint16(b[i+2:]) == mdns.ClassINET && isFastType(q.qtype)
 }
 
-// isFastType: not a meta type, and not NS, whose answer carries addresses beside it.
+// isFastType excludes meta types, and NS because its answer needs glue records.
 func isFastType(t uint16) bool {
 	return t != mdns.TypeNone && t != mdns.TypeOPT && t != mdns.TypeNS && (t < 128 || t > mdns.TypeANY)
 }
 
-// parseEDNS reads what follows the question: nothing, or an OPT record whose options need no heed.
+// parseEDNS accepts either nothing after the question, or an OPT record whose options can be ignored.
 func (q *fastQuery) parseEDNS(b []byte, transport Transport) bool {
 	q.edns, q.flag, q.limit = b[11] == 1, 0, mdns.MinMsgSize
 	rest := b[q.end:]
@@ -86,7 +84,7 @@ func (q *fastQuery) parseEDNS(b []byte, transport Transport) bool {
 	return true
 }
 
-// fastOptions: there are none but cookies, which a server that knows none may ignore (RFC 7873 §5.2), to the message's end.
+// fastOptions reports whether the rest of the message consists of EDNS cookies, which a server may ignore (RFC 7873 §5.2).
 func fastOptions(b []byte) bool {
 	if int(binary.BigEndian.Uint16(b))+2 != len(b) {
 		return false
@@ -104,8 +102,8 @@ func fastOptions(b []byte) bool {
 	return true
 }
 
-// answerFast appends the reply to a query that was parsed, and gives its rcode; false where it must take the slow path.
-// The query's octets and dst must not overlap.
+// answerFast appends the reply to a parsed query and returns its rcode, or returns false if the query needs the slow path. query and dst
+// must not overlap.
 func (s *snapshot) answerFast(dst, query []byte, q *fastQuery) ([]byte, int, bool) {
 	found, exists := s.find(q.name)
 	size := q.end
@@ -149,14 +147,14 @@ func (s *snapshot) answerFast(dst, query []byte, q *fastQuery) ([]byte, int, boo
 	return dst, rcode, true
 }
 
-// The SOA record of a denial: its owner and its two names end in pointers to the zone's name in the question.
+// The SOA record of a negative answer. Its owner, MNAME and RNAME end in compression pointers to the zone name in the question.
 const (
 	soaServer, soaMailbox = "\x03ns1", "\x0ahostmaster"
 	soaData               = len(soaServer) + 2 + len(soaMailbox) + 2 + 20
 	soaSize               = recordFixed + soaData
 )
 
-// appendDenial appends the SOA record for a name in or at the apex.
+// appendDenial appends the SOA record of a negative answer. The queried name must be in the zone.
 func (s *snapshot) appendDenial(dst []byte, q *fastQuery) []byte {
 	zone := uint16(0xc000 + headerSize + len(q.name) - len(s.apex)) //nolint:gosec // a name is 255 octets at most
 	dst = binary.BigEndian.AppendUint16(dst, zone)
@@ -168,7 +166,7 @@ func (s *snapshot) appendDenial(dst []byte, q *fastQuery) []byte {
 	return s.appendTimers(dst)
 }
 
-// appendTimers appends the numbers of the SOA (RFC 1035 §3.3.13).
+// appendTimers appends the SOA serial and timers (RFC 1035 §3.3.13).
 func (s *snapshot) appendTimers(dst []byte) []byte {
 	for _, n := range [...]uint32{s.serial, refresh, retry, expire, NegativeTTL} {
 		dst = binary.BigEndian.AppendUint32(dst, n)
@@ -176,7 +174,7 @@ func (s *snapshot) appendTimers(dst []byte) []byte {
 	return dst
 }
 
-// appendSOA appends what the SOA at the apex holds, names in full.
+// appendSOA appends the RDATA of the apex SOA record, without name compression.
 func (s *snapshot) appendSOA(dst []byte) ([]byte, bool) {
 	dst = append(append(dst, soaServer...), s.apex...)
 	dst = append(append(dst, soaMailbox...), s.apex...)

@@ -17,7 +17,7 @@ import (
 
 const testZone = "Bank.DB.example.com"
 
-// fleet has two regions of n replicas with both families of addresses, of which the last has none yet.
+// fleet returns two regions of n dual-stack replicas each. The last replica of each has no address yet.
 func fleet(n int, unread ...string) Contents {
 	c := Contents{
 		Topology: &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
@@ -45,13 +45,12 @@ func fleet(n int, unread ...string) Contents {
 	return c
 }
 
-// unknownSeeds are the contents while nobody told whose the seed names are.
 func unknownSeeds(c Contents) Contents {
 	c.Slots, c.UnknownSeeds = nil, len(c.Slots)
 	return c
 }
 
-// partlyKnown are the contents with all clusters in one region, whose known pods have IPv4 alone.
+// partlyKnown moves all clusters into one region and drops the pods' IPv6 addresses.
 func partlyKnown(c Contents) Contents {
 	first, second := c.Topology.Spec.Regions[0], c.Topology.Spec.Regions[1]
 	first.Clusters = append(first.Clusters, second.Clusters...)
@@ -66,7 +65,7 @@ func clockAt(seconds int64) func() time.Time {
 	return func() time.Time { return time.Unix(seconds, 0) }
 }
 
-// drawName is a name that the zone may or may not hold, its letters of any case.
+// drawName draws a name in random letter case, which may or may not exist in the zone.
 func drawName(t *rapid.T) string {
 	zone := rapid.SampledFrom([]string{
 		testZone, testZone, testZone, testZone, testZone, testZone, "example.com", "bank.db.example.org", ".",
@@ -115,8 +114,7 @@ func drawQuery(t *rapid.T) *mdns.Msg {
 	return m
 }
 
-// TestBothPathsSayTheSame: whatever the fast path answers is, letter case of names within
-// records aside, what the slow one answers.
+// The comparison ignores the letter case of names inside records.
 func TestBothPathsSayTheSame(t *testing.T) {
 	zones := map[string]*Zone{
 		"whole":  NewZone(fleet(9), clockAt(1_700_000_000)),
@@ -162,12 +160,11 @@ func TestBothPathsSayTheSame(t *testing.T) {
 			t.Fatalf("fast\n%s\nslow\n%s", a, b)
 		}
 	})
-	if fast == 0 { // more than one in six does; which ones, TestFastPathTakesTheUsual says
+	if fast == 0 { // more than one in six should
 		t.Errorf("none of %d queries took the fast path", all)
 	}
 }
 
-// TestFastPathTakesTheUsual: what resolvers and databases ask goes the fast path, and allocates nothing.
 func TestFastPathTakesTheUsual(t *testing.T) {
 	zone := NewZone(fleet(9), clockAt(1))
 	for _, name := range []string{"bank-0.use1.", "us-east1.", "JOIN-0.", "nothing.", "bank-8.use1.", ""} {

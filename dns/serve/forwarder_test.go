@@ -22,9 +22,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestForwarder runs the Corefile that is rendered under a real CoreDNS, in front of a real authority: the
-// zone's answers pass unchanged and fresh, failures included; everything else goes to the cluster's DNS; and
-// whoever is no pod of the cluster is refused.
+// The test runs a real CoreDNS in front of the server. The zone's answers, including errors, pass through uncached. Other names go to the
+// cluster DNS, and clients outside the pod CIDRs are refused.
 func TestForwarder(t *testing.T) {
 	binary := os.Getenv("QUORATE_COREDNS")
 	if binary == "" {
@@ -42,7 +41,7 @@ func TestForwarder(t *testing.T) {
 		corefile = bytes.ReplaceAll(corefile, []byte(from), []byte(to))
 	}
 	dir := t.TempDir()
-	// A resolv.conf has no ports, so the cluster's DNS is written in instead of the file that names it.
+	// resolv.conf cannot specify a port, so substitute the cluster DNS address for the file.
 	corefile = bytes.ReplaceAll(corefile, []byte("/etc/resolv.conf {"), []byte(elsewhere+" {"))
 	file := filepath.Join(dir, "Corefile")
 	if err := os.WriteFile(file, corefile, 0o600); err != nil {
@@ -61,15 +60,15 @@ func TestForwarder(t *testing.T) {
 			t.Errorf("%s %s: got %s, want %s", network, name, got, want)
 		}
 	}
-	expect("udp", replica, "SERVFAIL") // the authority does not run yet
+	expect("udp", replica, "SERVFAIL") // the authoritative server is not running yet
 	use1, stop := authorityAt(t, "127.0.0.1:"+upstream)
 	for _, network := range []string{"udp", "tcp"} {
 		expect(network, replica, "NOERROR aa 10.1.0.4")
 		expect(network, "bank-9.use1."+origin, "NXDOMAIN aa")
-		expect(network, "bank-0.euw1."+origin, "SERVFAIL") // never read
+		expect(network, "bank-0.euw1."+origin, "SERVFAIL") // never synced
 		expect(network, "backup.example.org.", "NOERROR 192.0.2.7")
 	}
-	// A new address is answered at once, whatever was answered before.
+	// A new address is returned immediately, without caching.
 	for i := range 20 {
 		ip := fmt.Sprintf("10.1.1.%d", i)
 		use1.set(t, newSlice("s", "bank-headless", slicePod("bank-0", fmt.Sprint("uid", i), ip)))
@@ -80,7 +79,7 @@ func TestForwarder(t *testing.T) {
 	expect("udp", replica, "SERVFAIL")
 	_, stop = authorityAt(t, "127.0.0.1:"+upstream)
 	defer stop()
-	expect("udp", replica, "NOERROR aa 10.1.0.4") // back with the first question
+	expect("udp", replica, "NOERROR aa 10.1.0.4") // recovers on the first query
 	if host := otherAddress(t); host != "" {
 		for _, name := range []string{replica, "backup.example.org."} {
 			if got := asked(t, "udp", net.JoinHostPort(host, front), name); got != "REFUSED" {
@@ -90,7 +89,7 @@ func TestForwarder(t *testing.T) {
 	}
 }
 
-// renderedCorefile is that of cluster use1 in a topology like bank.
+// renderedCorefile returns the Corefile of cluster use1, for a topology like bankTopology.
 func renderedCorefile(t *testing.T) []byte {
 	t.Helper()
 	top, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
@@ -123,7 +122,7 @@ spec:
 	return r.Files[r.Overlays[0].NameServerDir()+"/Corefile"]
 }
 
-// authorityAt runs an authority of which cluster euw1 was never read, until stop is called.
+// authorityAt runs a server that has never synced euw1, until the returned function is called.
 func authorityAt(t *testing.T, address string) (*cluster, func()) {
 	t.Helper()
 	use1 := newCluster(t, "use1")
@@ -142,7 +141,7 @@ func authorityAt(t *testing.T, address string) (*cluster, func()) {
 	return use1, end
 }
 
-// clusterDNS answers every name with one address, without authority.
+// clusterDNS answers every query with the same non-authoritative address.
 func clusterDNS(t *testing.T) string {
 	t.Helper()
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -169,7 +168,7 @@ func clusterDNS(t *testing.T) string {
 	return packets.LocalAddr().String()
 }
 
-// listening waits until a server answers over both networks: CoreDNS says that it is ready before.
+// listening waits for answers over UDP and TCP, because CoreDNS reports ready before it listens.
 func listening(t *testing.T, address string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -189,7 +188,7 @@ func listening(t *testing.T, address string) {
 	}
 }
 
-// asked is the answer in brief: rcode, aa, addresses.
+// asked returns the rcode, AA flag and addresses of an A query.
 func asked(t *testing.T, network, address, name string) string {
 	t.Helper()
 	reply, _, err := (&mdns.Client{Net: network, Timeout: 10 * time.Second}).ExchangeContext(t.Context(), question(name, mdns.TypeA),
@@ -218,7 +217,7 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// otherAddress is an address of this machine that is not loopback; empty where it has none.
+// otherAddress returns an address of this machine, or "" if it only has loopback.
 func otherAddress(t *testing.T) string {
 	t.Helper()
 	addresses, err := net.InterfaceAddrs()
@@ -237,14 +236,13 @@ func run(t *testing.T, binary string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGKILL) } // its lameduck would be waited for
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGKILL) } // skip the lameduck period
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })
 }
 
-// probe asks until the answer is 200, for half a minute at most.
 func probe(t *testing.T, url string) {
 	t.Helper()
 	waitFor(t, url, func() bool {

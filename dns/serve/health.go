@@ -14,19 +14,18 @@ import (
 )
 
 const (
-	// healthTimeout bounds how long a probe's request may take to arrive, and metrics to be taken.
+	// healthTimeout bounds reading a request and writing its response.
 	healthTimeout = 5 * time.Second
-	// healthIdle is how long a connection may say nothing between two requests.
-	healthIdle = 30 * time.Second
-	// healthConnections is how many may be open at once; further ones wait until one of them ends.
+	healthIdle    = 30 * time.Second
+	// healthConnections limits open connections; further ones wait.
 	healthConnections = 1000
-	// healthPerClient is how many of them one client may have, loopback excepted; further ones are closed. A pod that
-	// opened them all would have the kubelet's probes wait, and the authority restarted.
+	// healthPerClient limits each client except loopback; further connections are closed. Otherwise one pod could block the kubelet's
+	// probes and get the DNS server restarted.
 	healthPerClient = 20
 )
 
-// Health answers probes over HTTP: GET /livez with 200 while the process answers at all, GET
-// /readyz with 200 while ready gives nil, and else with 503 and the reason, and GET /metrics as metrics does, where it is not nil.
+// Health returns a handler for /livez, /readyz and, if metrics is not nil, /metrics. /readyz returns 503 with the reason while ready
+// returns an error.
 func Health(ready func() error, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
@@ -53,7 +52,7 @@ func ListenHealth(ctx context.Context, address string) (net.Listener, error) {
 	return listener, nil
 }
 
-// ServeHealth answers probes, and with metrics where they are not nil, on the listener until ctx is done, then closes it and returns nil.
+// ServeHealth serves the Health handler until ctx is done, then closes the listener and returns nil.
 func ServeHealth(ctx context.Context, listener net.Listener, ready func() error, metrics http.Handler) error {
 	server := &http.Server{
 		Handler: Health(ready, metrics), ReadTimeout: healthTimeout, WriteTimeout: healthTimeout, IdleTimeout: healthIdle,
@@ -66,14 +65,14 @@ func ServeHealth(ctx context.Context, listener net.Listener, ready func() error,
 	return nil
 }
 
-// fairListener accepts no more than healthPerClient connections of one client at once.
+// fairListener enforces maxHealthConnectionsPerClient.
 type fairListener struct {
 	net.Listener
 	mu      sync.Mutex
 	clients clients
 }
 
-// Accept is the next connection whose client may have it.
+// Accept returns the next connection whose client is within its limit.
 func (l *fairListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
@@ -97,13 +96,13 @@ func (l *fairListener) leave(from netip.Addr) {
 	l.clients.leave(from)
 }
 
-// countedConn is a connection that is counted until it is closed.
+// countedConn counts against its client's limit until it is closed.
 type countedConn struct {
 	net.Conn
 	closed func()
 }
 
-// Close closes it, and gives its place away.
+// Close closes the connection and removes it from the count.
 func (c *countedConn) Close() error {
 	defer c.closed()
 	return c.Conn.Close()

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// transferCounters count transfers.
 type transferCounters struct{ full, incremental, refused atomic.Uint64 }
 
 func (c *transferCounters) sent(incremental bool) {
@@ -22,20 +21,19 @@ func (c *transferCounters) sent(incremental bool) {
 }
 
 const (
-	// keptDiffs is how many changes are kept for secondaries that ask for what changed.
+	// keptDiffs is how many changes are kept for IXFR.
 	keptDiffs = 100
-	// keptRecords is how many records they may hold together, or as many as the zone has.
+	// keptRecords limits the records in those changes. For a larger zone, the limit is the zone's size.
 	keptRecords = 4096
 )
 
-// diff is what changed between two serials: sets of single values where only some of a set's changed.
+// diff is the change between two serials. A partly changed RRset lists only the changed values.
 type diff struct {
 	from, to uint32
 	gone     []dns.RecordSet
 	added    []dns.RecordSet
 }
 
-// records is how many a diff holds.
 func (d diff) records() (n int) {
 	for _, s := range slices.Concat(d.gone, d.added) {
 		n += len(s.Values)
@@ -43,7 +41,6 @@ func (d diff) records() (n int) {
 	return n
 }
 
-// difference is what turns the records of the one snapshot into those of the other.
 func difference(old, next *snapshot) diff {
 	d := diff{from: old.serial, to: next.serial}
 	a, b := old.sets, next.sets
@@ -61,7 +58,7 @@ func difference(old, next *snapshot) diff {
 	return d
 }
 
-// compare adds what differs in a set.
+// compare adds the differences between two versions of an RRset. A TTL change replaces the whole set.
 func (d *diff) compare(old, next dns.RecordSet) {
 	if sameSet(old, next) {
 		return
@@ -78,7 +75,7 @@ func (d *diff) compare(old, next dns.RecordSet) {
 	}
 }
 
-// without are the values of the one list that are not in the other; both are sorted.
+// without returns the values that are not in other. Both lists must be sorted.
 func without(values, other []string) []string {
 	var out []string
 	for _, v := range values {
@@ -89,8 +86,8 @@ func without(values, other []string) []string {
 	return out
 }
 
-// withDifference is the history with what changed between two complete snapshots. What is kept holds not many more records than the zone:
-// the zone itself would be the shorter answer. Slices are never changed once they are stored.
+// withDifference returns a copy of history with the change from old to next, or nil if either snapshot is incomplete. It drops the oldest
+// diffs once a full transfer would be smaller.
 func withDifference(history []diff, old, next *snapshot) []diff {
 	if !old.complete() || !next.complete() {
 		return nil
@@ -115,15 +112,15 @@ func (s *snapshot) recordCount() (n int) {
 	return n
 }
 
-// fullTransfer are the records of a full transfer: the SOA first and last.
+// fullTransfer returns the records of a full transfer, with the SOA first and last.
 func (s *snapshot) fullTransfer() iter.Seq[mdns.RR] {
 	return func(yield func(mdns.RR) bool) {
 		_ = yield(s.soa(apexTTL)) && yieldSets(s.sets, yield) && yield(s.soa(apexTTL))
 	}
 }
 
-// incrementalTransfer are the records that bring a secondary from an earlier serial to the snapshot's, and whether they
-// are less than the zone (RFC 1995 §4).
+// incrementalTransfer returns the changes since serial (RFC 1995 §4). If serial is not in the history, it returns a full transfer and
+// false.
 func (s *snapshot) incrementalTransfer(serial uint32) (iter.Seq[mdns.RR], bool) {
 	from := slices.IndexFunc(s.history, func(d diff) bool { return d.from == serial })
 	if from < 0 {
@@ -148,7 +145,7 @@ func (s *snapshot) soaAt(serial uint32) mdns.RR {
 	return soa
 }
 
-// yieldSets gives the records of sets one by one; false where no more are wanted.
+// yieldSets yields each record of the sets, and returns false if yield does.
 func yieldSets(sets []dns.RecordSet, yield func(mdns.RR) bool) bool {
 	for _, s := range sets {
 		rrtype, ok := typeOf(s.Type)

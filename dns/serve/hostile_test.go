@@ -6,7 +6,6 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// TestOddQueries: what a server says to what hardly anybody asks, by either path of it.
 func TestOddQueries(t *testing.T) {
 	const name = "bank-0.use1." + testZone + "."
 	query := func(change func(*mdns.Msg)) []byte {

@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestIXFROverUDP: whoever may have the zone gets the present SOA alone and comes again over TCP (RFC 1995 §2); whoever
-// may not is refused as over TCP.
+// An authorized client gets only the current SOA (RFC 1995 §2). Others are refused as over TCP.
 func TestIXFROverUDP(t *testing.T) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"))
@@ -89,7 +88,7 @@ func TestIXFROverUDP(t *testing.T) {
 	}
 }
 
-// TestIXFROverUDPOnTheWire: octets as RFC 1995 §7 and RFC 1035 §4.1 draw them, read by no library.
+// The test uses raw bytes from RFC 1995 §7 and RFC 1035 §4.1, independent of the DNS library.
 func TestIXFROverUDPOnTheWire(t *testing.T) {
 	sources := []serve.Source{newCluster(t, "use1").source(), newCluster(t, "euw1").source()}
 	server, address := startSynced(t, serve.Config{
@@ -114,7 +113,7 @@ func TestIXFROverUDPOnTheWire(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The question as it came; AA; and one record under a pointer to the name asked for, whose serial begins 20 octets before its end.
+	// Expect the echoed question, AA, and one record with a compressed owner, whose serial starts 20 bytes before the end.
 	want := []byte{0xbe, 0xef, 0x84, 0, 0, 1, 0, 1, 0, 0, 0, 0}
 	want = append(append(want, apex...), 0, 251, 0, 1, 0xc0, 12, 0, 6, 0, 1)
 	if reply = reply[:n]; !bytes.HasPrefix(reply, want) || binary.BigEndian.Uint32(reply[n-20:]) != server.Zone().Serial() {

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// hookedState calls a function at every save, with which one it is, before it is done.
+// hookedState is a State that calls hook during each Save, with the number of that call.
 type hookedState struct {
 	data  []byte
 	saves int
@@ -32,7 +32,6 @@ func (h *hookedState) Save(_ context.Context, data []byte) error {
 	return nil
 }
 
-// seeds are those that were kept.
 func (h *hookedState) seeds(t *testing.T) []knownSeed {
 	t.Helper()
 	known, err := unsealState(h.data)
@@ -42,7 +41,7 @@ func (h *hookedState) seeds(t *testing.T) []knownSeed {
 	return known.Seeds
 }
 
-// restoredServer knows a cluster from the state, and is not run.
+// restoredServer returns a server, not yet running, with one cluster restored from state.
 func restoredServer(t *testing.T, state *hookedState) (*Server, *regions.Topology) {
 	t.Helper()
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}}
@@ -63,7 +62,6 @@ func restoredServer(t *testing.T, state *hookedState) (*Server, *regions.Topolog
 	return serverWith(t, state, topology), topology
 }
 
-// serverWith begins with what is kept in the state.
 func serverWith(t *testing.T, state State, topology *regions.Topology) *Server {
 	t.Helper()
 	services := map[string]string{"bank": "bank"}
@@ -77,8 +75,8 @@ func serverWith(t *testing.T, state State, topology *regions.Topology) *Server {
 	return server
 }
 
-// TestRestartsAddNothingToSerials: whatever serials are ahead of the clock is how long secondaries take no change once
-// the state is lost. So it does not grow with every start, but for those of a crash loop.
+// If the state is lost, secondaries ignore changes for as long as the serial was ahead of the clock. Only a crash loop may increase that
+// lead.
 func TestRestartsAddNothingToSerials(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		state := &hookedState{}
@@ -94,7 +92,7 @@ func TestRestartsAddNothingToSerials(t *testing.T) {
 	})
 }
 
-// TestKeptAtTheEnd: a server that ends before its keeper has begun has kept what it knows all the same.
+// The state is saved even if ctx is done before the loop starts.
 func TestKeptAtTheEnd(t *testing.T) {
 	state := &hookedState{}
 	server, _ := restoredServer(t, state)
@@ -105,8 +103,6 @@ func TestKeptAtTheEnd(t *testing.T) {
 	}
 }
 
-// TestNoChangeIsKeptLate: what changes before the keeper looked for the first time, and what changes while it writes, is kept as
-// soon as any other change: a server that is killed has not lost minutes of it.
 func TestNoChangeIsKeptLate(t *testing.T) {
 	slot := func(ordinal int) []regions.ReplicaID {
 		return []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: ordinal}}
@@ -157,12 +153,11 @@ func TestNoChangeIsKeptLate(t *testing.T) {
 	}
 }
 
-// TestSeedsThatStayCostNothing: the record is read again and again, and says the same nearly every time; a rebuild takes a second of a
-// large zone.
+// The state ConfigMap is re-read often and rarely changes, and rebuilding a large zone takes a second.
 func TestSeedsThatStayCostNothing(t *testing.T) {
 	server, _ := restoredServer(t, &hookedState{})
 	seeds := []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 1}}
-	if allocations := testing.AllocsPerRun(10, func() { // the first run, which sets them, does not count
+	if allocations := testing.AllocsPerRun(10, func() { // the warm-up run sets the seeds and is not counted
 		if err := server.SetSlots(seeds); err != nil {
 			t.Error(err)
 		}

@@ -16,22 +16,22 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Key is a shared secret by which messages are signed (TSIG, RFC 8945).
+// Key is a TSIG key (RFC 8945).
 type Key struct {
 	Name      string
 	Algorithm string // hmac-sha256, hmac-sha224, hmac-sha384 or hmac-sha512; empty: hmac-sha256
 	Secret    []byte
-	// NewMAC, where it is set, stands in for Secret: a new authenticator of the algorithm and a secret that stays elsewhere.
+	// NewMAC, if set, is used instead of Secret. It returns a new HMAC for a secret that is stored elsewhere.
 	NewMAC func() hash.Hash
 }
 
-// String names the key, without its secret.
+// String returns the key's name, without its secret.
 func (k Key) String() string { return dns.Canonical(k.Name) }
 
-// GoString does too: a key in a message or a log must not tell its secret.
+// GoString omits the secret too, so that it cannot leak into logs.
 func (k Key) GoString() string { return "serve.Key{" + k.String() + "}" }
 
-// fudge is how far clocks may stand apart, in seconds (RFC 8945 §10).
+// fudge is the allowed clock skew (RFC 8945 §10).
 const fudge = 300
 
 // keyring holds keys by canonical name.
@@ -39,15 +39,15 @@ type keyring map[string]keyEntry
 
 type keyEntry struct {
 	name, algorithm string
-	provider        provider // nil: there is no key
+	provider        provider // nil if there is no key
 }
 
-// provider signs and checks messages by what makes authenticators.
+// provider implements mdns.TsigProvider with an HMAC constructor.
 type provider func() hash.Hash
 
 var _ mdns.TsigProvider = provider(nil)
 
-// Generate is the authenticator of a message.
+// Generate returns the MAC of a message.
 func (p provider) Generate(message []byte, _ *mdns.TSIG) ([]byte, error) {
 	mac := p()
 	if _, err := mac.Write(message); err != nil {
@@ -56,7 +56,7 @@ func (p provider) Generate(message []byte, _ *mdns.TSIG) ([]byte, error) {
 	return mac.Sum(nil), nil
 }
 
-// Verify compares the authenticator that a message came with, in constant time.
+// Verify checks the MAC of a message in constant time.
 func (p provider) Verify(message []byte, t *mdns.TSIG) error {
 	want, err := p.Generate(message, t)
 	if err != nil {
@@ -68,7 +68,7 @@ func (p provider) Verify(message []byte, t *mdns.TSIG) error {
 	return nil
 }
 
-// digests are the algorithms that are taken.
+// digests returns nil if the TSIG algorithm is not supported.
 func digests(algorithm string) func() hash.Hash {
 	switch algorithm {
 	case mdns.HmacSHA224:
@@ -106,17 +106,17 @@ func newKeyring(keys []Key) (keyring, error) {
 	return ring, nil
 }
 
-// signature is what came of checking a query's TSIG record.
+// signature is the result of verifying a query's TSIG record.
 type signature struct {
-	tsig  *mdns.TSIG // of the query; nil: it is not signed
+	tsig  *mdns.TSIG // nil if the query is unsigned
 	key   keyEntry
 	fault uint16 // 0, or the TSIG error
 }
 
-// valid tells whether the query was signed by a key that is known.
+// valid reports whether the query was correctly signed with a known key.
 func (s signature) valid() bool { return s.tsig != nil && s.fault == 0 }
 
-// check verifies the signature of a message that was unpacked from wire (RFC 8945 §5.2).
+// check verifies the TSIG record of m, which was unpacked from wire (RFC 8945 §5.2).
 func (r keyring) check(wire []byte, m *mdns.Msg) signature {
 	tsig := m.IsTsig()
 	if tsig == nil {
@@ -139,7 +139,7 @@ func (r keyring) check(wire []byte, m *mdns.Msg) signature {
 	return s
 }
 
-// refusal is the reply to a query whose signature does not hold; nil where it does, or there is none.
+// refusal returns NOTAUTH if verification failed, or nil if the query is valid or unsigned.
 func (s signature) refusal(query *mdns.Msg) *mdns.Msg {
 	if s.fault == 0 {
 		return nil
@@ -147,14 +147,14 @@ func (s signature) refusal(query *mdns.Msg) *mdns.Msg {
 	return new(mdns.Msg).SetRcode(query, mdns.RcodeNotAuth)
 }
 
-// pack is the reply to the query, signed where that was.
+// pack packs a reply, and signs it if the query was signed.
 func (s signature) pack(reply *mdns.Msg) ([]byte, error) {
 	wire, _, err := s.packNext(reply, "", false)
 	return wire, err
 }
 
-// packNext packs one of several messages that answer the query: the first follows on the query's signature, each
-// other on that of the one before, with its timers alone (RFC 8945 §5.3.1).
+// packNext packs one message of a multi-message reply. The first MAC covers the query's MAC; later ones cover the previous MAC and only
+// the TSIG timers (RFC 8945 §5.3.1).
 func (s signature) packNext(reply *mdns.Msg, before string, later bool) (wire []byte, mac string, err error) {
 	if s.tsig == nil {
 		wire, err = reply.Pack()

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restore takes up the last known state: an error says why not, or what of it was left out.
+// restore imports a saved state and returns the serial that the zone must exceed. The error describes what could not be imported.
 func (s *Server) restore(ctx context.Context, load func(context.Context) ([]byte, error)) (after *uint32, err error) {
 	data, err := load(ctx)
 	if err != nil || len(data) == 0 {
@@ -33,7 +33,7 @@ func (s *Server) restore(ctx context.Context, load func(context.Context) ([]byte
 	return &reached, s.learn(known)
 }
 
-// isOurs tells why a state is not of the server's deployment and zone.
+// isOurs returns an error if the state belongs to another deployment or DNS zone.
 func (s *Server) isOurs(known knownState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +44,7 @@ func (s *Server) isOurs(known knownState) error {
 	return nil
 }
 
-// learn takes up what others know better; an error tells what of it was left out.
+// learn imports whatever is newer than the server's own data. The error lists the clusters that were skipped.
 func (s *Server) learn(known knownState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,8 +61,7 @@ func (s *Server) learn(known knownState) error {
 	return problems.ErrorOrNil()
 }
 
-// learnCluster gives a watcher the pods last known of its cluster, as they were kept at a time, if it is the same
-// cluster in all that names say of it; the caller holds mu.
+// learnCluster passes a cluster's saved pods to its watcher, if its region, namespace and Services are unchanged. The caller holds mu.
 func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	i := slices.IndexFunc(s.watchers, func(w *watcher) bool { return w.source.Cluster == c.Name })
 	if _, declared := s.topology.ClusterByName(c.Name); i < 0 || !declared {
@@ -91,7 +90,6 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	return nil
 }
 
-// endpoints are the pods that were known.
 func (c knownCluster) endpoints() (pods []dns.Endpoint, err error) {
 	for _, p := range c.Pods {
 		if _, ok := c.Services[p.Pool]; !ok || p.Ordinal < 0 || slices.ContainsFunc(p.IPs, isNoAddress) {
@@ -106,13 +104,12 @@ func (c knownCluster) endpoints() (pods []dns.Endpoint, err error) {
 	return pods, nil
 }
 
-// clockStep is how far a clock may have gone back since the state was kept: a machine that starts may take local time for UTC until
-// it has asked a time server.
+// clockStep is how far the clock may have moved back since the state was saved. A booting machine may treat local time as UTC until NTP
+// has synced.
 const clockStep = 24 * time.Hour
 
-// checkAge tells why what was known of a cluster at one time, and kept at another, is not to be answered with any more.
-// What counts is when it was kept: until then it was answered, however long the cluster had been away, and a server
-// that goes on without a restart answers it still.
+// checkAge returns an error if saved records are too old or dated in the future. Age is measured from savedAt, not from the last contact,
+// because a running server also serves an unreachable cluster's records indefinitely.
 func (s *Server) checkAge(kept, known time.Time) error {
 	now := s.now()
 	if age := now.Sub(kept); age > expire*time.Second {
@@ -128,8 +125,8 @@ func (s *Server) checkAge(kept, known time.Time) error {
 
 func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// learnSeeds takes up the replicas that were last known behind the seed names, as a run would: one that the topology
-// does not declare any more gives its place away. The caller holds mu.
+// learnSeeds uses the saved seeds if the current ones are a guess. As in a run, a seed whose replica is no longer in the topology is
+// reassigned. The caller holds mu.
 func (s *Server) learnSeeds(known []knownSeed) {
 	if !s.guessed || len(known) == 0 {
 		return

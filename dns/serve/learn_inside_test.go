@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// sliceAt is the slice of a cluster whose bank-0 has an address.
+// sliceAt returns one EndpointSlice in which bank-0 has the given address.
 func sliceAt(ip string) []any {
 	pod := "bank-0"
 	return []any{&discoveryv1.EndpointSlice{
@@ -23,8 +23,6 @@ func sliceAt(ip string) []any {
 	}}
 }
 
-// TestLearnsFromWhoIsNotCutOff: of two servers of a zone one alone may have lost its way to a cluster. It answers what
-// the other one tells of that, and of no cluster that it watches itself.
 func TestLearnsFromWhoIsNotCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, topology := restoredServer(t, &hookedState{})
@@ -85,7 +83,7 @@ func TestLearnsFromWhoIsNotCutOff(t *testing.T) {
 	})
 }
 
-// TestStateThatDoesNotSayWhenItWasKept, as of a version before 1.2: then its newest cluster told something, or later.
+// Formats before 1.2 have no save time, so the latest cluster contact is used.
 func TestStateThatDoesNotSayWhenItWasKept(t *testing.T) {
 	newest := time.Unix(1_700_000_000, 0).UTC()
 	data, err := knownState{Clusters: []knownCluster{

@@ -7,19 +7,18 @@ import (
 	"time"
 )
 
-// Limits bound what clients may cost. The zero value means the defaults; a negative number lifts a limit.
+// Limits bounds the resources that clients can use. Zero selects the default, and a negative count disables the limit.
 type Limits struct {
-	// QueriesPerSecond is how many UDP queries a client (an IPv4 address, an IPv6 /56) may send for long, and Burst
-	// how many at once. Above it half of the queries are answered with TC alone, so that whoever
-	// really asks comes back over TCP, and half are not answered: a forged
-	// address is sent less than was sent in its name. Loopback is not limited.
+	// QueriesPerSecond is the sustained UDP query rate per client (IPv4 address or IPv6 /56), and Burst the bucket size. Above the limit,
+	// half of the queries are dropped, which prevents amplification, and half get an empty reply with TC, so that real clients retry over
+	// TCP. Loopback is not limited.
 	QueriesPerSecond int // default 5,000
 	Burst            int // default twice QueriesPerSecond
-	// Connections is how many TCP connections may be open, and ConnectionsPerClient of one client, loopback excepted; the newest is closed.
+	// Connections limits open TCP connections in total, and ConnectionsPerClient per client except loopback. Further ones are closed.
 	Connections          int           // default 1,000
 	ConnectionsPerClient int           // default 100
-	Idle                 time.Duration // for which a TCP connection may say nothing (RFC 7766 §6.2.3); default 10 s
-	// Transfers is how many may be under way at once; further ones are answered SERVFAIL, and the secondary comes again.
+	Idle                 time.Duration // TCP idle timeout (RFC 7766 §6.2.3); default 10 s
+	// Transfers limits concurrent zone transfers. Further requests get SERVFAIL, and the secondary retries.
 	Transfers int // default 16
 }
 
@@ -32,7 +31,6 @@ const (
 	unlimited          = 1 << 30
 )
 
-// filled are the limits with their defaults.
 func (l Limits) filled() Limits {
 	l.QueriesPerSecond = orDefault(l.QueriesPerSecond, defaultQueries)
 	l.Burst = orDefault(l.Burst, 2*l.QueriesPerSecond)
@@ -55,10 +53,10 @@ func orDefault(value, standard int) int {
 	return value
 }
 
-// clientBits is what one customer is given of IPv6 (RFC 6177).
+// clientBits is the typical IPv6 assignment to one end site (RFC 6177).
 const clientBits = 56
 
-// client is what an address counts for: itself, or its prefix.
+// client identifies a client by its IPv4 address or IPv6 prefix.
 func client(address netip.Addr) netip.Addr {
 	address = canonicalAddr(address)
 	if address.Is4() {
@@ -71,10 +69,10 @@ func client(address netip.Addr) netip.Addr {
 	return prefix.Addr()
 }
 
-// clients count the open connections of each client; whoever uses them locks them.
+// clients counts open connections. It is not safe for concurrent use.
 type clients map[netip.Addr]int
 
-// enter counts one more from an address, and tells whether its client may have it: there is a most, but for loopback.
+// enter counts a new connection, or returns false if the client has reached the limit. Loopback is exempt.
 func (c clients) enter(from netip.Addr, most int) bool {
 	of := client(from)
 	if c[of] >= most && !from.IsLoopback() {
@@ -84,7 +82,6 @@ func (c clients) enter(from netip.Addr, most int) bool {
 	return true
 }
 
-// leave counts one less.
 func (c clients) leave(from netip.Addr) {
 	of := client(from)
 	if c[of]--; c[of] == 0 {
@@ -92,26 +89,25 @@ func (c clients) leave(from netip.Addr) {
 	}
 }
 
-// limiter is a token bucket for each client, in memory that never grows: clients that share a place, which a secret
-// seed chooses, share its tokens. It takes no lock.
+// limiter is a lock-free, fixed-size table of token buckets. Clients that collide under a randomly seeded hash share a bucket.
 type limiter struct {
 	seed    maphash.Seed
-	rate    uint64 // milli-tokens a millisecond, which are tokens a second
+	rate    uint64 // milli-tokens per millisecond, which equals tokens per second
 	burst   uint64 // milli-tokens
 	buckets []atomic.Uint64
 }
 
 const (
-	buckets    = 1 << 16 // of eight octets: half a megabyte
+	buckets    = 1 << 16 // 8 bytes each, 512 KiB in total
 	milli      = 1000
-	tokenBits  = 32 // of a bucket: milli-tokens spent below, the millisecond of that reading above
+	tokenBits  = 32 // low bits: milli-tokens spent; high bits: timestamp in milliseconds
 	maxSeconds = 1 << tokenBits / milli
-	// clockSkew is how many milliseconds a reader's clock may be behind another's. Anything else that looks like a step back is a long
-	// silence, or a bucket that nobody used before: the clock is a circle of 49 days.
+	// clockSkew is how far one listener's clock may lag another's. A larger step back means a long-idle or unused bucket, because
+	// timestamps wrap every 49 days.
 	clockSkew = 1000
 )
 
-// newLimiter gives nil, which limits nothing, where there is no limit.
+// newLimiter returns nil, which allows all queries, if there is no limit.
 func newLimiter(l Limits) *limiter {
 	if l.QueriesPerSecond >= unlimited || l.Burst >= maxSeconds {
 		return nil
@@ -122,7 +118,7 @@ func newLimiter(l Limits) *limiter {
 	}
 }
 
-// take spends a token of the client's at a time in milliseconds of any origin; false where it has none left.
+// take takes a token from the client's bucket, or returns false if it is empty. now is in milliseconds since any epoch.
 func (l *limiter) take(address netip.Addr, now uint32) bool {
 	if l == nil || address.IsLoopback() {
 		return true
@@ -132,7 +128,7 @@ func (l *limiter) take(address netip.Addr, now uint32) bool {
 	for {
 		old := bucket.Load()
 		spent, read, elapsed := old&(1<<tokenBits-1), now, now-uint32(old>>tokenBits) //nolint:gosec // halves of a word
-		// another reader's clock is ahead: what it counted is not counted again
+		// Another listener's clock is ahead. Do not refill for the same interval twice.
 		if behind := -elapsed; behind != 0 && behind <= clockSkew {
 			read, elapsed = uint32(old>>tokenBits), 0 //nolint:gosec // half of a word
 		}

@@ -18,17 +18,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestLimiter: a client never gets more than its burst and its rate, others nothing less, and loopback all.
+// The test also checks that loopback is exempt, and how addresses are grouped into clients.
 func TestLimiter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate, burst := rapid.IntRange(1, 5000).Draw(t, "rate"), rapid.IntRange(1, 5000).Draw(t, "burst")
 		l := newLimiter(Limits{QueriesPerSecond: rate, Burst: burst})
-		now := rapid.Uint32().Draw(t, "clock") // it wraps
+		now := rapid.Uint32().Draw(t, "clock") // may wrap
 		taken, elapsed := 0, 0
 		for range rapid.IntRange(1, 50).Draw(t, "steps") {
 			step := rapid.IntRange(0, 300).Draw(t, "ms")
 			now, elapsed = now+uint32(step), elapsed+step                //nolint:gosec // small
-			late := rapid.SampledFrom([]uint32{0, 1, 3}).Draw(t, "late") // readers' clocks: each reads its own, now and then
+			late := rapid.SampledFrom([]uint32{0, 1, 3}).Draw(t, "late") // each listener reads its own clock
 			for i := range rapid.Uint32Range(0, 200).Draw(t, "queries") {
 				if l.take(netip.MustParseAddr("192.0.2.1"), now-late*(i%2)) {
 					taken++
@@ -58,7 +58,7 @@ func TestLimiter(t *testing.T) {
 	}
 }
 
-// TestLimiterRefills: whatever the clock says, and however long a client was silent, it has its tokens again after that.
+// The bucket refills for any clock value and any length of idle time.
 func TestLimiterRefills(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate, burst := rapid.IntRange(1, 5000).Draw(t, "rate"), rapid.IntRange(1, 100).Draw(t, "burst")
@@ -77,7 +77,7 @@ func TestLimiterRefills(t *testing.T) {
 	})
 }
 
-// framed is a message as TCP carries it (RFC 1035 §4.2.2).
+// framed frames a message for TCP (RFC 1035 §4.2.2).
 func framed(message []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(message))), message...)
 }
@@ -86,7 +86,7 @@ func testAnswerer() answerer {
 	return answerer{zone: NewZone(fleet(9), clockAt(1)), counters: new(counters), log: slog.New(slog.DiscardHandler)}
 }
 
-// TestOverTheLimit: half of the queries are told to come over TCP, with an answer no longer than the question.
+// Truncated replies must be no larger than the query.
 func TestOverTheLimit(t *testing.T) {
 	r := &packetReader{answerer: testAnswerer(), limiter: newLimiter(Limits{QueriesPerSecond: 1, Burst: 1})}
 	query := new(mdns.Msg).SetQuestion("us-east1."+testZone+".", mdns.TypeA)
@@ -116,7 +116,7 @@ func TestOverTheLimit(t *testing.T) {
 	}
 }
 
-// testServer runs a server without clusters until the test ends.
+// testServer runs a server without sources until the test ends.
 func testServer(t *testing.T, l Limits) (*Server, string) {
 	t.Helper()
 	s, err := New(t.Context(), Config{Topology: fleet(3).Topology, Now: time.Now, Limits: l})
@@ -139,7 +139,7 @@ func testServer(t *testing.T, l Limits) (*Server, string) {
 	return s, address
 }
 
-// TestStreams: many queries at once are answered in order; silence and nonsense end a connection.
+// Pipelined queries are answered in order. Idle connections and those with invalid messages are closed.
 func TestStreams(t *testing.T) {
 	s, address := testServer(t, Limits{Idle: 200 * time.Millisecond})
 	dial := func() net.Conn {
@@ -185,7 +185,7 @@ func TestStreams(t *testing.T) {
 		s.Metrics().ServeHTTP(recorder, httptest.NewRequestWithContext(t.Context(), "GET", "/metrics", nil))
 		return recorder.Body.String()
 	}
-	// A client sees the end of a connection before the server has counted it.
+	// The client sees the connection close before the server updates its count.
 	for deadline := time.Now().Add(20 * time.Second); !strings.Contains(metrics(),
 		"\nquorate_dns_tcp_connections 0\n"); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -202,7 +202,7 @@ func TestStreams(t *testing.T) {
 	}
 }
 
-// FuzzReply: whatever comes over UDP or TCP, what goes back is nothing, or a reply that can be read, belongs to it and fits.
+// FuzzReply checks that any input gets either no reply, or a valid one with a matching ID and within the size limit.
 func FuzzReply(f *testing.F) {
 	signed := new(mdns.Msg).SetQuestion(testZone+".", mdns.TypeAXFR)
 	signed.SetTsig("key.", mdns.HmacSHA256, 300, 1)
@@ -240,7 +240,7 @@ func FuzzReply(f *testing.F) {
 	})
 }
 
-// FuzzStream: whatever a connection sends, it ends, and nothing is left of it.
+// FuzzStream checks that a connection terminates and leaks no goroutines, for any input.
 func FuzzStream(f *testing.F) {
 	query, _ := new(mdns.Msg).SetQuestion(testZone+".", mdns.TypeSOA).Pack()
 	message := framed(query)

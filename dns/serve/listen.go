@@ -17,20 +17,20 @@ import (
 // portAttempts bounds the search for a port that is free for both UDP and TCP.
 const portAttempts = 32
 
-// stopGrace is how long answers under way may take after the server was told to stop.
+// stopGrace is how long in-flight replies may take during shutdown.
 const stopGrace = 2 * time.Second
 
-// listener answers on one socket.
+// listener serves queries on one socket.
 type listener interface {
-	// serve answers until stop is called; an error where it cannot go on.
+	// serve answers queries until stop is called or the socket fails.
 	serve() error
-	// stop has serve end; answers under way may take until ctx ends.
+	// stop makes serve return. In-flight replies may take until ctx is done.
 	stop(ctx context.Context) error
 	String() string
 }
 
-// Listen binds host:port for UDP and TCP and returns the address bound: with port 0 one
-// free port, the same for both. It may be called several times, but before Run.
+// Listen binds host:port for UDP and TCP, and returns the bound address. Port 0 selects one free port for both. It can be called several
+// times, but only before Run.
 func (s *Server) Listen(ctx context.Context, address string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,7 +49,7 @@ func (s *Server) Listen(ctx context.Context, address string) (string, error) {
 	return stream.Addr().String(), nil
 }
 
-// answerer makes what answers the queries of one reader; the caller holds mu.
+// answerer returns a responder with its own counters. The caller holds mu.
 func (s *Server) answerer() answerer {
 	c := new(counters)
 	s.counters = append(s.counters, c)
@@ -91,7 +91,7 @@ func bindBoth(ctx context.Context, host, port string) ([]*net.UDPConn, net.Liste
 	return packets, stream, nil
 }
 
-// bindPackets binds as many UDP sockets to one address as there are processors, where the system spreads queries over them.
+// bindPackets binds one socket per CPU if SO_REUSEPORT is supported, and otherwise a single socket.
 func bindPackets(ctx context.Context, address string) ([]*net.UDPConn, error) {
 	config := net.ListenConfig{Control: shared}
 	count := 1
@@ -103,17 +103,17 @@ func bindPackets(ctx context.Context, address string) ([]*net.UDPConn, error) {
 		conn, err := config.ListenPacket(ctx, "udp", address)
 		if err != nil {
 			for _, bound := range out {
-				_ = bound.Close() // nothing was read from it
+				_ = bound.Close()
 			}
 			return nil, err
 		}
-		out = append(out, conn.(*net.UDPConn)) // as all that listens on "udp" is
+		out = append(out, conn.(*net.UDPConn)) // always true for "udp"
 	}
 	return out, nil
 }
 
-// Run watches the sources and answers queries until ctx is done, then stops both and
-// returns nil. It returns an error as soon as a listener fails. A server runs once.
+// Run watches the clusters and answers queries until ctx is done, then returns nil. It returns an error as soon as a listener fails. It
+// can only be called once.
 func (s *Server) Run(ctx context.Context) error {
 	listeners, err := s.start()
 	if err != nil {
@@ -122,7 +122,7 @@ func (s *Server) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if s.state != nil {
-		s.save(context.WithoutCancel(ctx)) // the serial that this run begins with: another run must not begin with it, too
+		s.save(context.WithoutCancel(ctx)) // persist the initial serial, so that a restart cannot reuse it
 	}
 	var watching sync.WaitGroup
 	watching.Go(func() { s.follow(ctx) })
@@ -170,8 +170,7 @@ func (s *Server) start() ([]listener, error) {
 	return s.listeners, nil
 }
 
-// stop shuts listeners down, giving answers under way a moment; ctx is done already
-// and lends its values only.
+// stop stops the listeners within shutdownGracePeriod. It ignores the cancellation of ctx.
 func stop(ctx context.Context, listeners []listener) (context.CancelFunc, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
 	var problems *multierror.Error

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharesPorts: several sockets may be bound to one port, and the system spreads what comes over them.
+// sharesPorts is true because Linux balances datagrams across sockets bound to the same port.
 const sharesPorts = true
 
-// shared allows that. Another process of the same user could join them, which the TCP socket, bound first and alone, rules out.
+// shared sets SO_REUSEPORT. A second server cannot join the port by accident, because the TCP socket is bound first and exclusively.
 func shared(_, _ string, conn syscall.RawConn) error {
 	var err error
 	outer := conn.Control(func(fd uintptr) {

@@ -4,7 +4,7 @@ package serve
 
 import "syscall"
 
-// sharesPorts: elsewhere one socket takes all queries.
+// sharesPorts is false, so a single socket receives all queries.
 const sharesPorts = false
 
 func shared(string, string, syscall.RawConn) error { return nil }

@@ -6,13 +6,12 @@ import (
 	"testing"
 )
 
-// testLog is the test's output until the test ends: a request that is cut off then may log once more.
+// testLog writes to the test's output until the test ends. A cancelled request may still log after that.
 type testLog struct {
 	mu  sync.Mutex
-	out io.Writer // nil: the test has ended
+	out io.Writer // nil after the test has ended
 }
 
-// NewTestLog gives it for a test.
 func NewTestLog(t *testing.T) *testLog {
 	t.Helper()
 	l := &testLog{out: t.Output()}
@@ -24,7 +23,6 @@ func NewTestLog(t *testing.T) *testLog {
 	return l
 }
 
-// Write writes, or drops what comes too late.
 func (l *testLog) Write(text []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

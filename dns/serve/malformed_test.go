@@ -10,8 +10,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// TestMisplacedRecords: what stands where it must not makes a message malformed. A signature that is not the last record would
-// otherwise be passed over, and the query be taken for one that nobody signed (RFC 8945 §5.1).
+// A TSIG record that is not last must not be skipped, or the query would count as unsigned (RFC 8945 §5.1).
 func TestMisplacedRecords(t *testing.T) {
 	const name, secret = "key.", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	plain := func(qtype uint16) *mdns.Msg { return new(mdns.Msg).SetQuestion("bank-0.use1."+testZone+".", qtype) }

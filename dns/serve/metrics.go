@@ -12,12 +12,11 @@ import (
 	"github.com/prometheus/common/expfmt"
 )
 
-// SetDrift notes how many record sets of the zone elsewhere differ from what is wanted, for whoever publishes what this
-// server knows. It is 0 for a server that answers itself.
+// SetDrift sets the metric for how many record sets in an external DNS zone differ from the desired state. It stays 0 unless the caller
+// publishes this server's records elsewhere.
 func (s *Server) SetDrift(sets int) { s.drift.Store(int64(sets)) }
 
-// Metrics answers with the server's figures in Prometheus' text format. Whoever asks adds them up: answering
-// queries takes no lock for them.
+// Metrics returns a handler that serves Prometheus metrics. Counters are summed at scrape time, so queries need no lock.
 func (s *Server) Metrics() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", string(expfmt.NewFormat(expfmt.TypeTextPlain)))
@@ -30,7 +29,7 @@ func (s *Server) Metrics() http.Handler {
 	})
 }
 
-// families are all figures, sorted by name.
+// families returns all metrics, sorted by name.
 func (s *Server) families() []*dto.MetricFamily {
 	view, _ := s.View()
 	out := slices.Concat(s.queryFamilies(), s.clusterFamilies(), s.transferFamilies(), []*dto.MetricFamily{
@@ -45,13 +44,13 @@ func (s *Server) families() []*dto.MetricFamily {
 		out = append(out, gauge("quorate_dns_state_saved_timestamp_seconds", "Unix time at which the server last saved its state.",
 			sample(float64(saved))))
 	}
-	// such as notifies, where there is nobody to tell
+	// Omit empty families, such as NOTIFY counts without secondaries.
 	out = slices.DeleteFunc(out, func(f *dto.MetricFamily) bool { return len(f.Metric) == 0 })
 	slices.SortFunc(out, func(a, b *dto.MetricFamily) int { return strings.Compare(a.GetName(), b.GetName()) })
 	return out
 }
 
-// queryFamilies are the queries and what was dropped, over all listeners.
+// queryFamilies returns the answered and dropped queries of all listeners.
 func (s *Server) queryFamilies() []*dto.MetricFamily {
 	s.mu.Lock()
 	readers := slices.Clone(s.counters)
@@ -79,7 +78,7 @@ func (s *Server) queryFamilies() []*dto.MetricFamily {
 	return []*dto.MetricFamily{queries, drops}
 }
 
-// label names what is counted at a place.
+// label returns the name of counted[i], or "other" for the overflow index.
 func label[K comparable](names map[K]string, counted []K, i int) string {
 	if i == len(counted) {
 		return "other"
@@ -87,7 +86,7 @@ func label[K comparable](names map[K]string, counted []K, i int) string {
 	return names[counted[i]]
 }
 
-// clusterFamilies are how well each cluster is known.
+// clusterFamilies returns the sync status of each cluster.
 func (s *Server) clusterFamilies() []*dto.MetricFamily {
 	synced := gauge("quorate_dns_cluster_synced", "1 if this process has synced the cluster's EndpointSlices, 0 if its DNS records come "+
 		"from saved state or are unknown.")
@@ -116,7 +115,7 @@ func truth(b bool) float64 {
 	return 0
 }
 
-// transferFamilies are the transfers to secondaries, and what they were told.
+// transferFamilies returns the counts of zone transfers and NOTIFY messages.
 func (s *Server) transferFamilies() []*dto.MetricFamily {
 	c := s.transfers.counters
 	transfers := counter("quorate_dns_transfers_total", "Total number of zone transfers to secondary DNS servers.",
@@ -131,7 +130,6 @@ func (s *Server) transferFamilies() []*dto.MetricFamily {
 	return []*dto.MetricFamily{transfers, notifies}
 }
 
-// connections counts the TCP connections of all listeners.
 func (s *Server) connections() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +141,6 @@ func (s *Server) connections() (n int) {
 	return n
 }
 
-// count is how many connections are open.
 func (s *streams) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +155,7 @@ func gauge(name, help string, samples ...*dto.Metric) *dto.MetricFamily {
 	return &dto.MetricFamily{Name: &name, Help: &help, Type: dto.MetricType_GAUGE.Enum(), Metric: samples}
 }
 
-// sample is a figure with its labels, names and values in turn.
+// sample returns a sample. labels alternates names and values.
 func sample(value float64, labels ...string) *dto.Metric {
 	m := &dto.Metric{Counter: &dto.Counter{Value: &value}, Gauge: &dto.Gauge{Value: &value}}
 	for pair := range slices.Chunk(labels, 2) {
@@ -167,14 +164,14 @@ func sample(value float64, labels ...string) *dto.Metric {
 	return m
 }
 
-// counters count what one reader of queries did; each reader has its own, and whoever looks adds them up.
+// counters counts the queries of one listener.
 type counters struct {
 	queries [2][len(countedTypes) + 1][len(countedRcodes) + 1]atomic.Uint64
 	drops   [dropReasons]atomic.Uint64
-	_       [64]byte // another reader's counters do not share the cache line
+	_       [64]byte // padding against false sharing
 }
 
-// countedTypes are those that are counted by name, the others together.
+// countedTypes have their own label value. The rest are counted as "other".
 var countedTypes = [...]uint16{ //nolint:gochecknoglobals // constant
 	mdns.TypeA, mdns.TypeAAAA, mdns.TypeSRV, mdns.TypeNS, mdns.TypeSOA, mdns.TypeTXT, mdns.TypePTR, mdns.TypeANY, mdns.TypeAXFR,
 	mdns.TypeIXFR,
@@ -185,14 +182,14 @@ var countedRcodes = [...]int{ //nolint:gochecknoglobals // constant
 	mdns.RcodeFormatError, mdns.RcodeNotImplemented, mdns.RcodeNotAuth, mdns.RcodeBadVers,
 }
 
-// dropReason is why a query was not answered as it was asked.
+// dropReason is why a query was not answered normally.
 type dropReason int
 
 const (
 	droppedOverLimit   dropReason = iota // not answered
-	truncatedOverLimit                   // answered with TC alone
-	droppedMalformed                     // no query at all
-	refusedConnections                   // TCP connections beyond the limit
+	truncatedOverLimit                   // empty reply with TC
+	droppedMalformed                     // not a valid query
+	refusedConnections                   // TCP connection closed
 	dropReasons        = iota
 )
 
@@ -200,7 +197,6 @@ func (r dropReason) String() string {
 	return [...]string{"limit", "limit_truncated", "malformed", "connections"}[r]
 }
 
-// answered counts a query with its answer.
 func (c *counters) answered(transport Transport, qtype uint16, rcode int) {
 	t, r := slices.Index(countedTypes[:], qtype), slices.Index(countedRcodes[:], rcode)
 	if t < 0 {
@@ -214,7 +210,6 @@ func (c *counters) answered(transport Transport, qtype uint16, rcode int) {
 
 func (c *counters) dropped(why dropReason) { c.drops[why].Add(1) }
 
-// add adds what another counted.
 func (c *counters) add(other *counters) {
 	for transport := range other.queries {
 		for t := range other.queries[transport] {

@@ -16,27 +16,26 @@ import (
 )
 
 const (
-	// notifyAfter is how long changes are collected before secondaries are told.
+	// notifyAfter is how long changes are batched before a NOTIFY.
 	notifyAfter = 200 * time.Millisecond
 	// notifyTimeout bounds the wait for an acknowledgement.
 	notifyTimeout = 2 * time.Second
-	// notifyRetry is how soon one that did not acknowledge is told again, doubled each time up to notifyRetryMost:
-	// without the word it finds out by itself after its refresh time, which some lengthen to five minutes.
+	// notifyRetry doubles up to notifyMaxBackoff. A secondary that misses the NOTIFY waits for its refresh interval, which some servers
+	// raise to five minutes.
 	notifyRetry     = time.Second
 	notifyRetryMost = time.Minute
-	// notifyUnseen is how often one is told that acknowledges and is not seen to come for the zone: BIND forgets a word
-	// that it acknowledged while a refresh of its own was failing. One that comes from another address than it is told
-	// at, or shares it, is never seen.
+	// notifyUnseen bounds the NOTIFYs to a secondary that acknowledges but does not transfer the zone. BIND forgets a NOTIFY that arrives
+	// during a failing refresh. Transfers from a different or shared address cannot be attributed to the secondary.
 	notifyUnseen = 5
 )
 
-// notifier tells one secondary of new serials (RFC 1996).
+// notifier sends NOTIFY messages to one secondary (RFC 1996).
 type notifier struct {
 	server *Server
 	target NotifyTarget
 	key    keyEntry
 	log    *slog.Logger
-	silent bool // the last word was not acknowledged; of run alone
+	silent bool // the last NOTIFY failed; only accessed from run
 
 	acknowledged, failed atomic.Uint64
 }
@@ -45,9 +44,9 @@ func newNotifier(s *Server, target NotifyTarget) *notifier {
 	return &notifier{server: s, target: target, key: s.keys[dns.Canonical(target.Key)], log: s.log.With("secondary", target.Address)}
 }
 
-// run tells the secondary of what is served at first and of every change, until ctx is done.
+// run notifies the secondary of the initial serial and of every change, until ctx is done.
 func (n *notifier) run(ctx context.Context) {
-	var told *uint32 // the serial that the secondary has, as far as can be seen
+	var told *uint32 // the serial that the secondary is believed to have
 	first := true
 	for ctx.Err() == nil {
 		_, replaced := n.server.View()
@@ -72,8 +71,8 @@ func (n *notifier) run(ctx context.Context) {
 	}
 }
 
-// tell repeats until the secondary acknowledged and came for the zone, with longer and longer pauses. It gives up when something
-// newer is to be told: a secondary that is back hears of the next change as soon as any other does.
+// tell resends a NOTIFY with backoff until the secondary has acknowledged it and transferred the zone. It returns false as soon as there
+// is a newer snapshot, so that the backoff never delays the next change.
 func (n *notifier) tell(ctx context.Context, s *snapshot) bool {
 	acknowledged := 0
 	for pause := notifyRetry; ; pause = min(2*pause, notifyRetryMost) {
@@ -97,7 +96,7 @@ func (n *notifier) tell(ctx context.Context, s *snapshot) bool {
 	}
 }
 
-// note counts an acknowledgement, or that there was none, and logs when that changes.
+// note counts the result, and logs changes between success and failure.
 func (n *notifier) note(s *snapshot, err error) {
 	switch {
 	case err == nil:
@@ -116,12 +115,12 @@ func (n *notifier) note(s *snapshot, err error) {
 	n.silent = err != nil
 }
 
-// superseded waits for a time, and tells whether something newer is served before it is over.
+// superseded reports whether s is replaced within the backoff.
 func (n *notifier) superseded(ctx context.Context, s *snapshot, pause time.Duration) bool {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	for {
-		_, replaced := n.server.View() // before the look, or a change between the two would be missed
+		_, replaced := n.server.View() // subscribe before the check, so that no change is missed
 		if n.server.zone.current.Load() != s {
 			return true
 		}
@@ -135,7 +134,6 @@ func (n *notifier) superseded(ctx context.Context, s *snapshot, pause time.Durat
 	}
 }
 
-// send sends one NOTIFY and waits for its acknowledgement.
 func (n *notifier) send(ctx context.Context, s *snapshot) error {
 	m := new(mdns.Msg).SetNotify(s.origin)
 	m.Answer = []mdns.RR{s.soa(apexTTL)}
@@ -157,7 +155,7 @@ func (n *notifier) send(ctx context.Context, s *snapshot) error {
 	return nil
 }
 
-// exchange sends a message, signed where there is a key, and waits for the reply.
+// exchange sends a message, signed if the secondary has a key, and returns the reply.
 func (n *notifier) exchange(ctx context.Context, m *mdns.Msg) (*mdns.Msg, error) {
 	c := mdns.Client{Timeout: notifyTimeout, Dialer: &net.Dialer{Timeout: notifyTimeout, LocalAddr: n.source()}}
 	if n.key.provider != nil {
@@ -168,8 +166,8 @@ func (n *notifier) exchange(ctx context.Context, m *mdns.Msg) (*mdns.Msg, error)
 	return reply, err
 }
 
-// compare asks one that does not come which serial it has: whoever has a later one than it is told of stays away, as
-// BIND and Knot do. One that does not say is left alone.
+// compare queries the secondary's SOA and warns if its serial is ahead, in which case BIND and Knot do not transfer. Query errors are
+// ignored.
 func (n *notifier) compare(ctx context.Context, s *snapshot) {
 	reply, err := n.exchange(ctx, new(mdns.Msg).SetQuestion(s.origin, mdns.TypeSOA))
 	if err != nil || !reply.Authoritative || len(reply.Answer) == 0 {
@@ -180,8 +178,7 @@ func (n *notifier) compare(ctx context.Context, s *snapshot) {
 	}
 }
 
-// signatureFault is what a reply says of the signature that it answers, and where to mend it; empty where that is
-// nothing. Such a reply may not be signed itself (RFC 8945 §5.3.2), and is a hint for people alone.
+// signatureFault explains the TSIG error in a reply, or returns "". Such a reply may be unsigned (RFC 8945 §5.3.2), so it is only a hint.
 func (n *notifier) signatureFault(reply *mdns.Msg) string {
 	if reply == nil || reply.IsTsig() == nil {
 		return ""
@@ -198,8 +195,8 @@ func (n *notifier) signatureFault(reply *mdns.Msg) string {
 	return ""
 }
 
-// source is the address that the server listens on, where that is one that can reach the secondary: some take notifies
-// from the address of their primary alone. Nil leaves it to the system.
+// source returns a listen address that can reach the secondary, or nil to let the kernel choose. Some secondaries only accept NOTIFY from
+// their primary's address.
 func (n *notifier) source() net.Addr {
 	target, err := netip.ParseAddrPort(n.target.Address)
 	if err != nil {
@@ -213,7 +210,6 @@ func (n *notifier) source() net.Addr {
 	return nil
 }
 
-// addresses are those that the server listens on.
 func (s *Server) addresses() []netip.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,8 +10,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// TestRefusedNotifiesAreExplained: what is wrong with a signature is said in the reply's, and is mended elsewhere than
-// an address that is not allowed.
+// A TSIG error needs a different fix from a refused source address, so the message must name it.
 func TestRefusedNotifiesAreExplained(t *testing.T) {
 	key := Key{Name: "transfer.", Secret: []byte("a secret of thirty-two octets ..")}
 	keys, err := newKeyring([]Key{key})

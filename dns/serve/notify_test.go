@@ -13,19 +13,19 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// secondary is a name server that is told of changes.
+// secondary records the NOTIFY messages that it receives.
 type secondary struct {
 	address string
-	told    chan uint32 // the serials of notifies, as they come
+	told    chan uint32
 }
 
-// What newSecondary may do instead of acknowledging.
+// Values that startFakeSecondary accepts in place of an rcode.
 const (
 	silent   = -1
-	unsigned = -2 // as anybody might who does not know the key
+	unsigned = -2 // like a sender without the key
 )
 
-// newSecondary acknowledges what rcodes say, in turn, the last for ever.
+// newSecondary replies with each rcode in turn, and then repeats the last one.
 func newSecondary(t *testing.T, key *serve.Key, rcodes ...int) secondary {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -76,8 +76,6 @@ func (s secondary) next(t *testing.T) uint32 {
 	}
 }
 
-// TestNotify: secondaries are told once every cluster was read, of many changes at once together, and again until they
-// acknowledge.
 func TestNotify(t *testing.T) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	euw1.down.Store(true)
@@ -115,12 +113,11 @@ func TestNotify(t *testing.T) {
 	if most := int(took/(200*time.Millisecond)) + 1; times > most {
 		t.Errorf("%d notifications for 50 changes within %s, want at most %d", times, took, most)
 	}
-	for told := 0; told < 3 || last != server.Zone().Serial(); told++ { // again until it acknowledges, and in the end of the last one
+	for told := 0; told < 3 || last != server.Zone().Serial(); told++ { // retried until acknowledged, ending with the latest serial
 		last = slow.next(t)
 	}
 }
 
-// An acknowledgement that is not signed, of a notify that is, counts for none: the secondary is told again.
 func TestNotifyIsAcknowledgedByTheKey(t *testing.T) {
 	told := newSecondary(t, &testKey, unsigned, mdns.RcodeSuccess)
 	empty := bank()

@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// withoutWatchList is an API server that lists and watches, and refuses to do both at once, as those of Kubernetes 1.31 and 1.33 do: the
-// client then lists, which waits until read is closed. What it has in memory, and gives to whoever takes any version, is behind.
+// withoutWatchList returns a client for a fake API server that rejects streaming lists, as Kubernetes 1.31 and 1.33 do. Lists block until
+// releaseList is closed, and return stale data for resourceVersion=0.
 func withoutWatchList(t *testing.T, read <-chan struct{}, slice *discoveryv1.EndpointSlice) kubernetes.Interface {
 	t.Helper()
 	ended := make(chan struct{})
@@ -59,8 +59,7 @@ func withoutWatchList(t *testing.T, read <-chan struct{}, slice *discoveryv1.End
 	return client
 }
 
-// TestClusterWithoutWatchList: it is no cluster that cannot be watched, neither in the log nor for a server that starts
-// with what was so once; and what the server answers then is as of now.
+// The fallback must not count as a watch failure, in the log or during startup, and the first answer must be current.
 func TestClusterWithoutWatchList(t *testing.T) {
 	_, data := keptState(t) // bank-0.use1 at 10.1.0.4
 	read := make(chan struct{})
@@ -68,7 +67,7 @@ func TestClusterWithoutWatchList(t *testing.T) {
 	use1.Client = withoutWatchList(t, read, newSlice("slice", "bank-headless", slicePod("bank-0", "c", "10.1.0.9")))
 	log := &sharedLog{}
 	_, address := start(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1}, State: &memory{data: data}, Log: log.logger()})
-	time.AfterFunc(100*time.Millisecond, func() { close(read) }) // by then a server that does not wait has answered
+	time.AfterFunc(100*time.Millisecond, func() { close(read) }) // a server that did not wait would have answered by then
 	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "bank-0.use1."+origin)
 	if err != nil || len(answer.Addresses) != 1 || answer.Addresses[0].String() != "10.1.0.9" {
 		t.Errorf("the first answer is %v, %v", answer, err)

@@ -14,15 +14,15 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// transferAtPace asks for a large zone and takes its messages one at a time, with a pause before each. It tells how long the
-// transfer had its place, how many octets came, and what ended it.
+// transferAtPace transfers a large zone, sleeping before each message. It returns the transfer's duration, the bytes read and the
+// server's error.
 func transferAtPace(t *testing.T, pause time.Duration) (held time.Duration, octets int, err error) {
 	t.Helper()
 	a := testAnswerer()
 	a.zone = NewZone(fleet(20_000), time.Now)
 	group := newStreams(a, Limits{}.filled(),
 		newTransfers(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}, 1), nil)
-	near, far := net.Pipe() // has no buffer: what was sent was read
+	near, far := net.Pipe() // unbuffered, so everything sent has been read
 	done := make(chan error, 1)
 	began := time.Now()
 	go func() {
@@ -59,7 +59,7 @@ func transferAtPace(t *testing.T, pause time.Duration) (held time.Duration, octe
 			}
 		}
 	}
-	synctest.Wait() // until it waits for the next query, or has ended
+	synctest.Wait() // until the server waits for the next query or has returned
 	_ = near.Close()
 	err = <-done
 	synctest.Wait()
@@ -69,8 +69,7 @@ func transferAtPace(t *testing.T, pause time.Duration) (held time.Duration, octe
 	return held, octets, err
 }
 
-// TestTransferPace: a secondary that reads a message now and then, each within the idle time, does not hold its place for
-// as long as the zone lasts; one that reads at a bad line's pace gets the whole zone.
+// A reader that only just meets the idle timeout is disconnected. A reader on a slow link gets the whole zone.
 func TestTransferPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		idle := Limits{}.filled().Idle

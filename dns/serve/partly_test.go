@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestPartlyKnown: a region has the addresses of the clusters that were read. A family that only another one may
-// have is denied: where one family fails, musl takes the whole name for failed.
+// A missing address family returns NODATA, because musl treats SERVFAIL for one family as failure of the whole lookup.
 func TestPartlyKnown(t *testing.T) {
 	topology := bank()
 	topology.Spec.Regions = []regions.Region{{
@@ -42,8 +41,7 @@ func TestPartlyKnown(t *testing.T) {
 	}
 }
 
-// TestPoolWithoutService: nobody tells of the pods of a pool whose Service is not known. Their names are not denied,
-// the zone is given to no secondary, and all others are answered.
+// Other names are still answered, but the zone is not transferred.
 func TestPoolWithoutService(t *testing.T) {
 	topology := bank()
 	topology.Spec.Regions = []regions.Region{{

@@ -11,14 +11,12 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// typeOf is the number of a type; false where there is none.
 func typeOf(t dns.Type) (uint16, bool) {
 	number, ok := mdns.StringToType[string(t)]
 	return number, ok
 }
 
-// appendData appends what a record of the type holds, from its presentation form; names in it in full.
-// False where the text is nothing of that type.
+// appendData converts RDATA from presentation format to uncompressed wire format. It returns false if text is invalid for the type.
 func appendData(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	switch rrtype {
 	case mdns.TypeA, mdns.TypeAAAA:
@@ -44,7 +42,7 @@ func appendAddress(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	return b, err == nil
 }
 
-// appendSRV is priority, weight, port, and the target, which is never compressed (RFC 2782).
+// appendSRV appends priority, weight, port and target. The target must not be compressed (RFC 2782).
 func appendSRV(b []byte, text string) ([]byte, bool) {
 	for range 3 {
 		number, rest, ok := strings.Cut(text, " ")
@@ -67,11 +65,11 @@ func appendOther(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	if err != nil {
 		return b, false
 	}
-	const header = 11 // the root's one octet, type, class, TTL, length
+	const header = 11 // root name, type, class, TTL and RDLENGTH
 	return append(b, wire[header:n]...), true
 }
 
-// appendName appends an absolute name on the wire, letters as they are.
+// appendName appends a fully qualified name in wire format, preserving case.
 func appendName(b []byte, name string) ([]byte, bool) {
 	var wire [256]byte
 	n, err := mdns.PackDomainName(mdns.Fqdn(name), wire[:], 0, nil, false)
@@ -81,7 +79,7 @@ func appendName(b []byte, name string) ([]byte, bool) {
 	return append(b, wire[:n]...), true
 }
 
-// lower turns ASCII letters of a name on the wire into lower case, in place (RFC 4343). Lengths of labels are below 'A'.
+// lower lowercases ASCII letters in place (RFC 4343). Length bytes are unaffected, because they are less than 'A'.
 func lower(name []byte) []byte {
 	for i, c := range name {
 		if 'A' <= c && c <= 'Z' {
@@ -91,7 +89,7 @@ func lower(name []byte) []byte {
 	return name
 }
 
-// isBelow tells whether a name is the other or lies below it; both on the wire in lower case.
+// isBelow requires both names in lowercase wire format.
 func isBelow(name, parent []byte) bool {
 	for i := 0; len(name)-i >= len(parent); i += 1 + int(name[i]) {
 		if len(name)-i == len(parent) {

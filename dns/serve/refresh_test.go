@@ -8,7 +8,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// overTCP asks for the zone over TCP and gives the first reply.
+// overTCP passes a query to the TCP transfer handler and returns the first message.
 func overTCP(t *testing.T, zones *transfers, a *answerer, query *mdns.Msg) *mdns.Msg {
 	t.Helper()
 	wire, err := query.Pack()
@@ -33,8 +33,7 @@ func overTCP(t *testing.T, zones *transfers, a *answerer, query *mdns.Msg) *mdns
 	return reply
 }
 
-// TestRefreshIsNoTransfer: NSD asks every 15 seconds for what changed, and nothing did as a rule. That takes no other
-// secondary's place, is told while there is none, and counts as a question.
+// NSD sends an IXFR every 15 seconds. If nothing has changed, it is answered even when the transfer limit is reached.
 func TestRefreshIsNoTransfer(t *testing.T) {
 	a := testAnswerer()
 	zones := newTransfers(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}}, 0)
@@ -51,7 +50,7 @@ func TestRefreshIsNoTransfer(t *testing.T) {
 	}
 }
 
-// TestRefusalsHaveEDNS where the question has it (RFC 6891 §6.1.1), and a version yet to come is refused over TCP as over UDP.
+// See RFC 6891 §6.1.1. An unsupported EDNS version is rejected over TCP as over UDP.
 func TestRefusalsHaveEDNS(t *testing.T) {
 	a := testAnswerer()
 	nobody := newTransfers(a.zone, Transfers{}, 1)

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// followers are the secondaries that are notified, by address, each with the serial that it was last seen to have.
-// Where several have one address, as on one host or behind one gateway, nobody can tell which of them came: the address
-// has nil, and none of them is ever seen.
+// followers holds the last known serial of each notified secondary, by IP address. An address shared by several secondaries maps to nil,
+// because their transfers cannot be told apart.
 type followers map[netip.Addr]*atomic.Pointer[uint32]
 
 func newFollowers(targets []NotifyTarget) followers {
@@ -25,20 +24,19 @@ func newFollowers(targets []NotifyTarget) followers {
 	return f
 }
 
-// addr is where the target is, without its port; the zero Addr where that is no address.
 func (t NotifyTarget) addr() netip.Addr {
-	at, _ := netip.ParseAddrPort(t.Address) // checked before
+	at, _ := netip.ParseAddrPort(t.Address) // already validated
 	return canonicalAddr(at.Addr())
 }
 
-// sent remembers that whoever asked from an address has the zone of a serial.
+// sent records that the secondary at an address has a serial.
 func (f followers) sent(from netip.Addr, serial uint32) {
 	if last := f[canonicalAddr(from)]; last != nil {
 		last.Store(&serial)
 	}
 }
 
-// has tells whether the target was seen to have a serial, or one after it.
+// has reports whether the target is known to have this serial or a later one.
 func (f followers) has(target NotifyTarget, serial uint32) bool {
 	of := f[target.addr()]
 	if of == nil {
@@ -48,24 +46,24 @@ func (f followers) has(target NotifyTarget, serial uint32) bool {
 	return last != nil && !serialLess(*last, serial)
 }
 
-// canonicalAddr is an address as it is compared: IPv4 as such, and without the interface that it was seen on.
+// canonicalAddr unmaps IPv4-mapped addresses and strips the IPv6 zone.
 func canonicalAddr(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
 const (
-	// aheadBy is how many seconds a secondary's serial may be after the one served without a word: another authority of the zone takes up
-	// a change at another moment.
+	// aheadBy is how far a secondary's serial may be ahead without a warning. Another primary may have applied the same change slightly
+	// later.
 	aheadBy = 60
-	// aheadMost is how many secondaries are remembered: over UDP anybody may ask in the name of every address that is allowed.
+	// aheadMost bounds memory use, because UDP source addresses can be spoofed.
 	aheadMost = 1000
 )
 
-// ahead are the secondaries of which it was said that their serial is later than the one served.
+// ahead tracks the secondaries already reported as having a higher serial.
 type ahead struct {
 	mu   sync.Mutex
 	told map[netip.Addr]bool
 }
 
-// isNews notes whether a secondary is ahead, and tells whether that is to be said: once, until it is not so any more.
+// isNews returns true once when a secondary gets ahead, and again only after it has stopped being ahead.
 func (a *ahead) isNews(secondary netip.Addr, is bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -83,9 +81,9 @@ func (a *ahead) isNews(secondary netip.Addr, is bool) bool {
 	return true
 }
 
-// compare warns of a secondary whose serial is later than the one served, as after a state was lost whose serials had
-// run ahead of the clock: it takes no change, and nothing else would tell. The serial served is not moved for it: two
-// authorities with one secondary would chase each other.
+// compare warns about a secondary that silently ignores changes because its serial is higher. This happens when the saved state is lost
+// after serials ran ahead of the clock. The served serial is not raised, because two primaries of one secondary would keep overtaking
+// each other.
 func (t *transfers) compare(log *slog.Logger, secondary netip.Addr, has uint32) {
 	served := t.zone.Serial()
 	if !t.ahead.isNews(canonicalAddr(secondary), serialLess(served+aheadBy, has)) {
@@ -96,7 +94,7 @@ func (t *transfers) compare(log *slog.Logger, secondary netip.Addr, has uint32) 
 		"secondary", secondary, "has", has, "served", served, "passed", passes(has, t.zone.now()))
 }
 
-// passes says when a serial will be passed.
+// passes describes when the served serial will overtake the given one.
 func passes(serial uint32, now time.Time) string {
 	clock := uint32(now.Unix()) //nolint:gosec // seconds modulo 2^32 are what serial arithmetic wants
 	if serialLess(serial, clock) {

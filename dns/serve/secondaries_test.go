@@ -11,7 +11,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// A secondary has what it was sent, or what came after it, wherever the serials wrap; others are not remembered.
+// Serials compare correctly across a wrap, and only notify targets are tracked.
 func TestFollowers(t *testing.T) {
 	target, other := NotifyTarget{Address: "192.0.2.1:53"}, NotifyTarget{Address: "[fe80::1%eth0]:53"}
 	f := newFollowers([]NotifyTarget{target, other})
@@ -33,7 +33,7 @@ func TestFollowers(t *testing.T) {
 	}
 }
 
-// Of two secondaries on one host the one that came must not stand for the one that forgot what it was told.
+// One secondary's transfer must not be credited to another on the same host.
 func TestFollowersAtOneAddress(t *testing.T) {
 	targets := []NotifyTarget{{Address: "192.0.2.1:53"}, {Address: "192.0.2.1:5353"}, {Address: "192.0.2.1:5354"}}
 	f := newFollowers(targets)
@@ -45,7 +45,7 @@ func TestFollowersAtOneAddress(t *testing.T) {
 	}
 }
 
-// aheadAt answers for a zone of a serial, to everybody, and tells how often it was said that a secondary is ahead.
+// aheadAt serves a zone with the given serial to any address. warnings counts the logged "serial ahead" warnings.
 func aheadAt(serial int64) (a answerer, zones *transfers, log *bytes.Buffer, said func() int) {
 	log = &bytes.Buffer{}
 	a = testAnswerer()
@@ -54,8 +54,6 @@ func aheadAt(serial int64) (a answerer, zones *transfers, log *bytes.Buffer, sai
 	return a, zones, log, func() int { return strings.Count(log.String(), " passed=") }
 }
 
-// TestSecondaryAhead: a secondary with a later serial is told that it has all, and keeps old addresses. That is said
-// once, until it is not so any more.
 func TestSecondaryAhead(t *testing.T) {
 	const served = 1_700_000_000
 	a, zones, log, said := aheadAt(served)
@@ -97,8 +95,7 @@ func TestSecondaryAhead(t *testing.T) {
 	}
 }
 
-// TestSecondaryAheadThatStaysAway: BIND and Knot are told of a serial, and do not come for one that is not later than
-// theirs. So they are asked for that.
+// BIND and Knot do not transfer after a NOTIFY with a lower serial, so the notifier queries their SOA.
 func TestSecondaryAheadThatStaysAway(t *testing.T) {
 	for what, test := range map[string]struct {
 		has  int64

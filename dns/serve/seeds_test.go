@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Whose the seed names are may not be known, since the clusters that have it on record were not asked yet: no replica
-// is made up for them, they are not denied, and no secondary gets a zone without them. What is known is answered.
+// Until the state ConfigMaps are read, guessed seeds are neither served nor saved. Other names are answered.
 func TestSeedsUnknown(t *testing.T) {
 	use1, euw1 := bothClusters(t)
 	guess := regions.Slots(bank(), nil)
@@ -44,7 +43,7 @@ func TestSeedsUnknown(t *testing.T) {
 	}
 }
 
-// Over a restart they are those last known, until a record is read.
+// After a restart, the saved seeds are served until a state ConfigMap is read.
 func TestColdStartKnowsTheSeeds(t *testing.T) {
 	use1, euw1 := bothClusters(t)
 	guess := regions.Slots(bank(), nil)
@@ -70,7 +69,7 @@ func TestColdStartKnowsTheSeeds(t *testing.T) {
 	}
 }
 
-// Of more replicas than a set may hold, the zone's services are those of the seeds: they are as unknown as these.
+// With more replicas than fit in one RRset, the zone-wide SRV records list only the seeds.
 func TestServicesOfUnknownSeeds(t *testing.T) {
 	topology := bank()
 	topology.Spec.Regions[0].Clusters[0].Replicas = dns.MaxSet + 1

@@ -19,37 +19,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Config is what a Server needs.
+// Config configures a Server.
 type Config struct {
 	Topology *regions.Topology
-	Slots    []regions.ReplicaID // behind the seed names, slot 0 first
-	// SeedsUnknown tells that Slots are a guess, since a cluster that may know better was not asked yet: until SetSlots the seed
-	// names are answered as last known, else with SERVFAIL.
+	Slots    []regions.ReplicaID // the replica of each seed name, in order
+	// SeedsUnknown means that Slots is a guess, because the state ConfigMaps have not been read yet. Until SetSeeds is called, seed names
+	// use the saved state or return SERVFAIL.
 	SeedsUnknown bool
-	Ports        []dns.Port // that have SRV records
-	// Sources are the clusters to watch; a cluster of the topology without one is
-	// answered as one that was never read.
+	Ports        []dns.Port // ports with SRV records
+	// Sources are the clusters to watch. A cluster without a Source is treated as never synced.
 	Sources []Source
-	// Addresses are those of this server, published as ns1.<zone>; empty where they are not known.
+	// Addresses are this server's IP addresses, published as ns1.<zone>. They are optional.
 	Addresses []netip.Addr
-	// Transfers say which secondaries may have the zone; nobody may by default.
+	// Transfers configures zone transfers, which are denied by default.
 	Transfers Transfers
 	Limits    Limits
-	// State keeps what is known over restarts; nil: nothing is kept.
+	// State optionally persists the records across restarts.
 	State State
-	// Shared keeps it for other servers of the zone, which may start with no State of their own; nil: nothing is shared.
+	// Shared optionally shares the records with the zone's other servers, which may start without a State.
 	Shared Shared
 	Now    func() time.Time
-	Log    *slog.Logger // nil: silence
+	Log    *slog.Logger // nil disables logging
 }
 
-// Server watches clusters and answers for their zone. Make it with New, give it
-// addresses with Listen, then Run it.
+// Server watches clusters and serves their DNS zone. Call New, then Listen, then Run.
 type Server struct {
 	log      *slog.Logger
 	zone     *Zone
 	watchers []*watcher
-	dirty    chan struct{} // holds one item while a source has news
+	dirty    chan struct{} // holds an item while a rebuild is pending
 	address  []netip.Addr
 	now      func() time.Time
 
@@ -58,27 +56,27 @@ type Server struct {
 	limiter   *limiter
 	transfers *transfers
 	notifiers []*notifier
-	state     State           // nil: nothing is kept
-	shared    Shared          // nil: nothing is shared
-	saved     atomic.Int64    // when the state was last kept, Unix time; 0: never
+	state     State           // may be nil
+	shared    Shared          // may be nil
+	saved     atomic.Int64    // 0 if never saved
 	begun     <-chan struct{} // closed when the first view is replaced
-	settled   chan struct{}   // closed when questions are answered
+	settled   chan struct{}   // closed when queries are being answered
 	drift     atomic.Int64
 
-	mu        sync.Mutex // guards what follows, and the order of zone updates
+	mu        sync.Mutex // guards the fields below, and serializes zone updates
 	topology  *regions.Topology
-	ports     []dns.Port // as given
+	ports     []dns.Port
 	slots     []regions.ReplicaID
-	guessed   bool // slots are
+	guessed   bool
 	listeners []listener
-	bound     []netip.Addr // what they listen on
-	counters  []*counters  // of each listener
+	bound     []netip.Addr
+	counters  []*counters // one per listener
 	running   bool
 	view      View
 	replaced  chan struct{} // closed when view is replaced
 }
 
-// New checks the configuration and makes a server that neither watches nor listens yet.
+// New validates the configuration and restores the saved state. The server does not watch or listen yet.
 func New(ctx context.Context, c Config) (*Server, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -99,7 +97,7 @@ func New(ctx context.Context, c Config) (*Server, error) {
 	s.zone = newZone(contents, c.Now, after)
 	s.show(contents)
 	s.begun = s.replaced
-	s.keys, _ = newKeyring(c.Transfers.Keys) // check made one, too
+	s.keys, _ = newKeyring(c.Transfers.Keys) // already validated
 	s.limiter = newLimiter(s.limits)
 	s.transfers = newTransfers(s.zone, c.Transfers, s.limits.Transfers)
 	for _, target := range c.Transfers.NotifyTo {
@@ -135,11 +133,10 @@ func checkTopology(t *regions.Topology, slots []regions.ReplicaID) error {
 	return nil
 }
 
-// Zone answers queries without a socket.
+// Zone returns the served zone, which can be queried without a socket.
 func (s *Server) Zone() *Zone { return s.zone }
 
-// SetTopology replaces the topology, at a scale-out for one. Queries that begin after it
-// returned see the new names. An error leaves everything as it was.
+// SetTopology replaces the topology, for example after a scale-up. Subsequent queries see the new names. On error, nothing changes.
 func (s *Server) SetTopology(t *regions.Topology) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,12 +148,12 @@ func (s *Server) SetTopology(t *regions.Topology) error {
 	return nil
 }
 
-// SetSlots repoints the seed names, slot 0 first. Queries that begin after it returned see it.
+// SetSlots sets the replica of each seed name, in order. Subsequent queries see the change.
 func (s *Server) SetSlots(slots []regions.ReplicaID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.guessed && slices.Equal(s.slots, slots) {
-		return nil // as nearly every time that a record is read again, and a rebuild of a large zone takes a second
+		return nil // the common case; rebuilding a large zone takes a second
 	}
 	if err := checkTopology(s.topology, slots); err != nil {
 		return err
@@ -166,7 +163,7 @@ func (s *Server) SetSlots(slots []regions.ReplicaID) error {
 	return nil
 }
 
-// notify asks for a rebuild. Several sources' news may end in one.
+// notify does not block. Concurrent requests are coalesced.
 func (s *Server) notify() {
 	select {
 	case s.dirty <- struct{}{}:
@@ -174,8 +171,7 @@ func (s *Server) notify() {
 	}
 }
 
-// follow rebuilds the zone after every change, until ctx is done. Nothing is delayed to
-// collect changes: what arrives during a rebuild is taken up by the next one.
+// follow rebuilds the zone after every change until ctx is done. There is no debounce; changes during a rebuild go into the next one.
 func (s *Server) follow(ctx context.Context) {
 	for {
 		select {
@@ -195,7 +191,7 @@ func (s *Server) rebuild() {
 	}
 }
 
-// update takes up what is known now and tells whether the records changed; the caller holds mu.
+// update updates the zone and the view, and reports whether the records changed. The caller holds mu.
 func (s *Server) update() bool {
 	c := s.contents()
 	changed := s.zone.Update(c)
@@ -203,13 +199,13 @@ func (s *Server) update() bool {
 	return changed
 }
 
-// contents gathers what is known now; the caller holds mu, or is alone.
+// contents collects the endpoints of all watchers. The caller holds mu, or is New.
 func (s *Server) contents() Contents {
 	c := Contents{Topology: s.topology, Slots: s.slots, Ports: s.ports, Server: s.address}
 	if s.guessed {
 		c.Slots, c.UnknownSeeds = nil, len(s.slots)
 	}
-	read := map[string]map[string]string{} // by cluster, the Services of its pools
+	read := map[string]map[string]string{} // cluster → pool → Service
 	for _, w := range s.watchers {
 		pods, at, synced := w.lastKnown()
 		if !at.IsZero() {
@@ -235,12 +231,12 @@ func (s *Server) contents() Contents {
 	return c
 }
 
-// Synced tells whether the cluster was read whole at least once, so that its names are answered.
+// Synced reports whether the cluster has completed its initial sync.
 func (s *Server) Synced(cluster string) bool {
 	return slices.ContainsFunc(s.watchers, func(w *watcher) bool { return w.source.Cluster == cluster && w.isSynced() })
 }
 
-// Status tells of every source, sorted by cluster.
+// Status returns the status of every source, sorted by cluster.
 func (s *Server) Status() []SourceStatus {
 	statuses := make([]SourceStatus, len(s.watchers))
 	for i, w := range s.watchers {
@@ -250,8 +246,8 @@ func (s *Server) Status() []SourceStatus {
 	return statuses
 }
 
-// WaitSynced waits until every source was read once and its names are served; Run must be under way. When ctx
-// ends first, the error names each cluster that is missing and why.
+// WaitSynced waits until every source has synced and its names are served. Run must be running. If ctx is done first, the error lists
+// each unsynced cluster and the reason.
 func (s *Server) WaitSynced(ctx context.Context) error {
 	for _, w := range s.watchers {
 		if !w.isSynced() {
@@ -263,7 +259,7 @@ func (s *Server) WaitSynced(ctx context.Context) error {
 			return s.unsynced(context.Cause(ctx))
 		}
 	}
-	s.rebuild() // the follower may not have come to it yet
+	s.rebuild() // rebuildLoop may not have run yet
 	return nil
 }
 

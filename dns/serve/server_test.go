@@ -22,13 +22,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// start runs a server on a free loopback port until the test ends, and returns its address.
+// start runs a server on a free loopback port until the test ends, and returns it with its address.
 func start(t *testing.T, c serve.Config) (*serve.Server, string) {
 	t.Helper()
 	return startAt(t, "127.0.0.1:0", c)
 }
 
-// startSynced does so, and waits until every cluster was read.
 func startSynced(t *testing.T, c serve.Config) (*serve.Server, string) {
 	t.Helper()
 	server, address := start(t, c)
@@ -72,7 +71,7 @@ func running(t *testing.T, server *serve.Server) (end func()) {
 	}
 }
 
-// eventually asks until the answer is as wanted, or fails after half a minute.
+// eventually polls for up to 30 seconds until the rcode and addresses match want.
 func eventually(t *testing.T, address, name, want string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -94,7 +93,7 @@ func eventually(t *testing.T, address, name, want string) {
 	t.Fatalf("%s: got %s, want %s", name, got, want)
 }
 
-// TestServerOnTheWire: UDP and TCP on one port, truncation, garbage, several listeners.
+// The test covers both protocols on one port, truncation and invalid datagrams.
 func TestServerOnTheWire(t *testing.T) {
 	const n = 200
 	cluster := newCluster(t, "use1")
@@ -102,7 +101,7 @@ func TestServerOnTheWire(t *testing.T) {
 	for i := range n {
 		pods = append(pods, slicePod(fmt.Sprintf("bank-%d", i), fmt.Sprintf("uid-%d", i), fmt.Sprintf("10.1.0.%d", i+1)))
 	}
-	cluster.put(t, "slice-0", pods[:100]...) // a slice holds a hundred
+	cluster.put(t, "slice-0", pods[:100]...) // an EndpointSlice holds 100 endpoints
 	cluster.put(t, "slice-1", pods[100:]...)
 	topology := bank()
 	topology.Spec.Regions = topology.Spec.Regions[:1]
@@ -217,7 +216,7 @@ func TestNewRefuses(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-config.golden")
 }
 
-// TestSetTopologyAndSlots: what is set is answered at once; what is wrong changes nothing.
+// Valid changes take effect immediately, and invalid ones change nothing.
 func TestSetTopologyAndSlots(t *testing.T) {
 	use1 := newCluster(t, "use1")
 	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"), slicePod("bank-1", "b", "10.1.0.5"))

@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestSecondaryThatBeginsOverUDP: NSD told to ask over UDP for what changed learns there that there is more, and takes it over TCP.
 func TestSecondaryThatBeginsOverUDP(t *testing.T) {
 	servers.Needed(t)
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")

@@ -19,10 +19,11 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// processVariable makes the test binary the name server that TestKill9 kills: its address, the file of its state, and whom it notifies.
+// processVariable makes the test binary act as the DNS server of TestKill9. It holds the listen address, the state file and the notify
+// targets.
 const processVariable = "QUORATE_TEST_SERVE_PROCESS"
 
-// serveProcess is that process. Lines on its standard input say what its clusters do: "up", or the address of bank-0 in use1 from now on.
+// serveProcess runs that server. Each line on stdin is either "up", which makes the clusters reachable, or a new address for use1/bank-0.
 func serveProcess(t *testing.T, settings []string) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	use1.down.Store(true)
@@ -46,7 +47,7 @@ func serveProcess(t *testing.T, settings []string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go func() {
-		defer cancel() // whoever started it is gone
+		defer cancel() // the parent has exited
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 			if lines.Text() == "up" {
 				use1.down.Store(false)
@@ -61,7 +62,7 @@ func serveProcess(t *testing.T, settings []string) {
 	}
 }
 
-// killable is a name server in a process of its own.
+// killable is a DNS server in a child process.
 type killable struct {
 	address, state string
 	notify         []string
@@ -82,7 +83,6 @@ func (k *killable) start(t *testing.T) {
 	}
 }
 
-// kill9 ends the process as a power cut would.
 func (k *killable) kill9(t *testing.T) {
 	t.Helper()
 	if k.cmd == nil {
@@ -91,7 +91,7 @@ func (k *killable) kill9(t *testing.T) {
 	if err := k.cmd.Process.Kill(); err != nil {
 		t.Error(err)
 	}
-	_ = k.cmd.Wait() // it says that it was killed
+	_ = k.cmd.Wait() // returns "signal: killed"
 	k.cmd = nil
 }
 
@@ -102,7 +102,7 @@ func (k *killable) say(t *testing.T, line string) {
 	}
 }
 
-// serialAt waits until a server answers that bank-0 in use1 has an address, and gives its serial.
+// serialAt waits until server resolves use1/bank-0 to address, and returns its SOA serial.
 func serialAt(t *testing.T, server, address string) (serial uint32) {
 	t.Helper()
 	client := mdns.Client{Timeout: time.Second}
@@ -118,8 +118,8 @@ func serialAt(t *testing.T, server, address string) (serial uint32) {
 	return serial
 }
 
-// TestKill9: a server that is killed, also in the middle of changes that its file does not hold yet, answers what it knew while no
-// cluster can be read, under a serial that its secondaries take for a newer one, and they follow it from there.
+// TestKill9 kills a server with unsaved changes and restarts it while all clusters are unreachable. It must serve the saved records with
+// a higher serial, and the secondaries must follow. The name is repeated in serverProcess.start.
 func TestKill9(t *testing.T) {
 	if settings := strings.Fields(os.Getenv(processVariable)); len(settings) > 0 {
 		serveProcess(t, settings)
@@ -156,13 +156,13 @@ func TestKill9(t *testing.T) {
 		data, err := os.ReadFile(k.state)
 		return err == nil && strings.Contains(string(data), "10.1.1.1")
 	})
-	for i := range 60 { // more changes than seconds, and the file holds few of them
+	for i := range 60 { // serials outrun the clock, and few changes are saved
 		k.say(t, fmt.Sprintf("10.1.2.%d", i))
 		serialAt(t, k.address, fmt.Sprintf("10.1.2.%d", i))
 	}
-	before := serialAt(t, k.notify[0], "10.1.2.59") // one of them has it, which must never see an older one
+	before := serialAt(t, k.notify[0], "10.1.2.59") // this secondary must never see a lower serial
 	k.kill9(t)
-	serialAt(t, k.notify[0], "10.1.2.59") // and goes on
+	serialAt(t, k.notify[0], "10.1.2.59") // it keeps serving
 	data, err := os.ReadFile(k.state)
 	if err != nil {
 		t.Fatal(err)

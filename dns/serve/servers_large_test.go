@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestBINDFollowsALargeRegion: BIND refuses a zone with more than so many records in one set, and would follow no name of it from then on.
+// BIND rejects the whole zone if one RRset has too many records.
 func TestBINDFollowsALargeRegion(t *testing.T) {
 	servers.Needed(t)
 	key := servers.NewKey("transfer.", "hmac-sha256")

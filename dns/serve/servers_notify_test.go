@@ -11,9 +11,8 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestNotifyDuringARefreshThatFails: BIND acknowledges a NOTIFY that comes while a transfer of its own is failing, and
-// forgets it. It would come back after a retry time of its own, a minute or more for a new zone. So it is told again
-// until it comes.
+// BIND acknowledges and then forgets a NOTIFY that arrives during a failing transfer. Its own retry takes a minute or more for a new
+// zone, so the NOTIFY is resent until it transfers.
 func TestNotifyDuringARefreshThatFails(t *testing.T) {
 	servers.Needed(t)
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -31,7 +30,7 @@ func TestNotifyDuringARefreshThatFails(t *testing.T) {
 
 	var once sync.Once
 	between := servers.FreeAddress(t)
-	// it is refused, since not every cluster was read, and hears so after the NOTIFY that all were
+	// The transfer fails because a cluster is unsynced. Delay that reply until after the NOTIFY that follows the sync.
 	relayStreams(t, between, p.address, func() {
 		once.Do(func() {
 			euw1.down.Store(false)
@@ -43,7 +42,7 @@ func TestNotifyDuringARefreshThatFails(t *testing.T) {
 	follows(t, p, secondary, "10.1.0.1", 10*time.Second)
 }
 
-// TestSecondaryIsAhead: a state was lost whose serials had run ahead of the clock. The secondaries take no change, and the log says so.
+// The state is lost after serials ran ahead of the clock, so the secondaries ignore changes.
 func TestSecondaryIsAhead(t *testing.T) {
 	servers.Needed(t)
 	for _, kind := range []servers.Kind{servers.BIND, servers.Knot, servers.NSD} {
@@ -73,7 +72,7 @@ func TestSecondaryIsAhead(t *testing.T) {
 	}
 }
 
-// relayPackets passes each packet on and its reply back, and tells that it did. It gives the address where it listens.
+// relayPackets forwards datagrams and calls replied after each reply. It returns its listen address.
 func relayPackets(t *testing.T, listen, to string, replied func()) string {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", listen)
@@ -86,7 +85,7 @@ func relayPackets(t *testing.T, listen, to string, replied func()) string {
 		for {
 			n, from, err := conn.ReadFrom(buffer)
 			if err != nil {
-				return // the test ends
+				return // the test has ended
 			}
 			if n = exchangePacket(to, buffer, n); n > 0 {
 				_, _ = conn.WriteTo(buffer[:n], from)
@@ -97,7 +96,7 @@ func relayPackets(t *testing.T, listen, to string, replied func()) string {
 	return conn.LocalAddr().String()
 }
 
-// exchangePacket sends a packet and reads its reply into the same buffer; 0 where there is none.
+// exchangePacket sends a datagram and reads the reply into the same buffer. It returns 0 if there is no reply.
 func exchangePacket(to string, buffer []byte, n int) int {
 	conn, err := net.Dial("udp", to)
 	if err != nil {
@@ -112,7 +111,7 @@ func exchangePacket(to string, buffer []byte, n int) int {
 	return n
 }
 
-// relayStreams passes connections on; what comes back is held until before returns.
+// relayStreams forwards connections, and delays the first reply on each until beforeReply returns.
 func relayStreams(t *testing.T, listen, to string, before func()) {
 	t.Helper()
 	listener, err := net.Listen("tcp", listen)
@@ -124,7 +123,7 @@ func relayStreams(t *testing.T, listen, to string, before func()) {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
-				return // the test ends
+				return // the test has ended
 			}
 			go relayStream(conn, to, before)
 		}

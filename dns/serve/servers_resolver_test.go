@@ -20,14 +20,14 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// resolvable is a served zone of 101 replicas in use1, of which the last has no pod, and one in euw1, which cannot be read.
+// resolvable serves 101 replicas in use1, the last without a pod, and one in euw1, which is unreachable.
 type resolvable struct {
 	*primary
 	use1, euw1 *cluster
 	pods       []discoveryv1.Endpoint
 }
 
-// resolvedTTL is that of addresses and of denials: no less than what CoreDNS's cache keeps an answer for at least.
+// resolvedTTL applies to addresses and negative answers. It must not be below the minimum TTL of the CoreDNS cache.
 const resolvedTTL = serve.NegativeTTL
 
 func newResolvable(t *testing.T) *resolvable {
@@ -53,7 +53,7 @@ func newResolvable(t *testing.T) *resolvable {
 	return r
 }
 
-// TestBehindResolvers: what clients see through Unbound, which varies the letters of its questions, and through CoreDNS.
+// The resolvers are Unbound, with 0x20 case randomization, and CoreDNS.
 func TestBehindResolvers(t *testing.T) {
 	servers.Needed(t)
 	for kind, following := range map[servers.Kind]servers.Following{
@@ -74,8 +74,7 @@ func TestBehindResolvers(t *testing.T) {
 	}
 }
 
-// through asks a resolver, and checks what is so of every answer: the question comes back in its letters, and nothing
-// may be kept for longer than the authority said.
+// through sends a query, and checks that the reply preserves the question's case and does not exceed the authoritative TTL.
 func through(t *testing.T, network, resolver, name string, qtype uint16) *mdns.Msg {
 	t.Helper()
 	query := question(name, qtype)
@@ -99,7 +98,7 @@ func through(t *testing.T, network, resolver, name string, qtype uint16) *mdns.M
 	return reply
 }
 
-// testDenial: for how long a denial is kept is the less of the SOA's TTL and of its minimum (RFC 2308 §5).
+// testDenial checks the SOA's TTL and MINIMUM, the lower of which limits negative caching (RFC 2308 §5).
 func testDenial(t *testing.T, reply *mdns.Msg) {
 	t.Helper()
 	if len(reply.Ns) != 1 {
@@ -125,7 +124,7 @@ func (r *resolvable) testAnswers(t *testing.T, resolver string) {
 		{"Bank-999.use1.", mdns.TypeA, "NXDOMAIN"},
 		{"bank-0.euw1.", mdns.TypeA, "SERVFAIL"},
 	} {
-		for range 2 { // from the authority, and from the cache
+		for range 2 { // uncached, then cached
 			reply := through(t, "udp", resolver, test.name+origin, test.qtype)
 			got := mdns.RcodeToString[reply.Rcode]
 			for _, rr := range reply.Answer {
@@ -138,7 +137,7 @@ func (r *resolvable) testAnswers(t *testing.T, resolver string) {
 	}
 }
 
-// testSize: a hundred SRV records fit into no answer over UDP, on neither side of the resolver.
+// testSize checks that 100 SRV records force TCP on both sides of the resolver.
 func (r *resolvable) testSize(t *testing.T, resolver string) {
 	name := "_sql._tcp.us-east1." + origin
 	if reply := through(t, "udp", resolver, name, mdns.TypeSRV); !reply.Truncated {
@@ -161,10 +160,10 @@ func (r *resolvable) testSize(t *testing.T, resolver string) {
 	}
 }
 
-// testChanges: a pod at another address, one that was denied, and a cluster that could not be read are right once what is cached has
-// run out; nothing else is ever said in between.
+// testChanges changes a pod's address, adds a pod and recovers a cluster. Each name must go directly from its old answer to the new one
+// within the TTL.
 func (r *resolvable) testChanges(t *testing.T, resolver string) {
-	const slack = 3 * time.Second // of caches that count in whole seconds, and of a machine with other work
+	const slack = 3 * time.Second // for caches that round to seconds, and for busy machines
 	through(t, "udp", resolver, "bank-0.use1."+origin, mdns.TypeA)
 	through(t, "udp", resolver, "bank-100.use1."+origin, mdns.TypeA)
 	through(t, "udp", resolver, "bank-0.euw1."+origin, mdns.TypeA)
@@ -180,7 +179,7 @@ func (r *resolvable) testChanges(t *testing.T, resolver string) {
 			strings.Contains(answerTo(r.server, "bank-100.use1."), "10.1.9.100")
 	})
 	changed := time.Now()
-	pending := map[string][2]string{ // name → what may be said still, what is right
+	pending := map[string][2]string{ // name → old answer, new answer
 		"bank-0.use1.": {"NOERROR 10.1.0.0", "NOERROR 10.1.9.9"}, "bank-100.use1.": {"NOERROR", "NOERROR 10.1.9.100"},
 		"bank-0.euw1.": {"SERVFAIL", "NOERROR 10.2.0.1"},
 	}
@@ -204,12 +203,13 @@ func (r *resolvable) testChanges(t *testing.T, resolver string) {
 	t.Logf("all is right %s after the change", time.Since(changed).Round(10*time.Millisecond))
 }
 
-// TestBehindAValidatingResolver: one that validates takes the unsigned zone where it is told that it is, and nowhere else.
+// A DNSSEC-validating resolver accepts the unsigned zone only if it is configured as insecure.
 func TestBehindAValidatingResolver(t *testing.T) {
 	servers.Needed(t)
 	r := newResolvable(t)
 	host, port, _ := strings.Cut(r.address, ":")
-	elsewhere := fmt.Sprintf("stub-zone:\n\tname: \".\"\n\tstub-addr: %s@%s\n\tstub-prime: no", host, port) // nothing leaves this machine
+	// keeps all queries on this machine
+	elsewhere := fmt.Sprintf("stub-zone:\n\tname: \".\"\n\tstub-addr: %s@%s\n\tstub-prime: no", host, port)
 	validating := []string{
 		"trust-anchor-signaling: no",
 		`module-config: "validator iterator"`,

@@ -17,11 +17,9 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// comparedQueries is how many generated queries each product is compared in.
 const comparedQueries = 2400
 
-// TestAnswersAreThoseOfOthers: BIND and Knot, which took the zone from the server, answer generated queries as it does:
-// rcode, flags and every section. Where they do not, the difference is one of those in excuse, and is listed.
+// BIND and Knot transfer the zone, and must return the same rcode, flags and sections for random queries, apart from allowedDifferences.
 func TestAnswersAreThoseOfOthers(t *testing.T) {
 	servers.Needed(t)
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -50,7 +48,7 @@ func compare(t *testing.T, kind servers.Kind, ours, theirs string) {
 	excused, same := map[string][]string{}, 0
 	for i := range comparedQueries {
 		network, query := "udp", someQuery(random)
-		if i%4 == 0 || query.Question[0].Qclass != mdns.ClassINET { // BIND limits the rate of its zones in CHAOS over UDP
+		if i%4 == 0 || query.Question[0].Qclass != mdns.ClassINET { // BIND rate-limits CHAOS queries over UDP
 			network = "tcp"
 		}
 		got, want := ask(t, network, ours, query), ask(t, network, theirs, query)
@@ -75,7 +73,7 @@ func compare(t *testing.T, kind servers.Kind, ours, theirs string) {
 	}
 }
 
-// someQuery is a query of any shape; most are of those that are asked.
+// someQuery returns a random query, biased towards common ones.
 func someQuery(random *rand.Rand) *mdns.Msg {
 	pick := func(of ...string) string { return of[random.IntN(len(of))] }
 	below := pick("", "ns1.", "us-east1.", "europe-west1.", "use1.", "euw1.", "bank-0.use1.", "bank-1.use1.", "bank-0.euw1.",
@@ -104,7 +102,7 @@ func someQuery(random *rand.Rand) *mdns.Msg {
 	case 1:
 		m.Opcode = mdns.OpcodeStatus
 	case 2:
-		m.Opcode = 3 // none
+		m.Opcode = 3 // unassigned
 	}
 	if random.IntN(2) == 0 {
 		m.SetEdns0([]uint16{512, 1232, 4096}[random.IntN(3)], random.IntN(3) == 0)
@@ -115,7 +113,7 @@ func someQuery(random *rand.Rand) *mdns.Msg {
 	return m
 }
 
-// ask gives a reply in one line: rcode, flags, and each section in its order of letters, names in lower case.
+// ask returns the reply on one line: rcode, flags, and each section sorted and lowercased.
 func ask(t *testing.T, network, address string, query *mdns.Msg) string {
 	t.Helper()
 	client := mdns.Client{Net: network, Timeout: 5 * time.Second, UDPSize: 4096}
@@ -143,7 +141,7 @@ func ask(t *testing.T, network, address string, query *mdns.Msg) string {
 		}
 	}
 	if len(reply.Question) > 0 {
-		out = append(out, reply.Question[0].Name) // letters as they come
+		out = append(out, reply.Question[0].Name) // case preserved
 	}
 	for i, section := range [][]mdns.RR{reply.Answer, reply.Ns, reply.Extra} {
 		var rrs []string
@@ -162,7 +160,7 @@ func ask(t *testing.T, network, address string, query *mdns.Msg) string {
 	return strings.Join(out, "; ")
 }
 
-// difference is one that may be: where, why, and what must be the same all the same once it was taken out of both answers.
+// difference is a known deviation. For queries to which it applies, the answers must match after normalize.
 type difference struct {
 	why     string
 	applies func(servers.Kind, *mdns.Msg) bool
@@ -174,7 +172,6 @@ func without(pattern, instead string) func(string) string {
 	return func(answer string) string { return expression.ReplaceAllString(answer, instead) }
 }
 
-// bare is an answer without addresses beside it.
 func bare(answer string) string {
 	head, additional, _ := strings.Cut(answer, "; additional: ")
 	if i := strings.Index(additional, "opt v"); i >= 0 {
@@ -183,7 +180,6 @@ func bare(answer string) string {
 	return head
 }
 
-// differences are all that may be.
 func differences() []difference {
 	return []difference{
 		{
@@ -219,7 +215,7 @@ func differences() []difference {
 	}
 }
 
-// excuse is why an answer may differ; empty where it may not.
+// excuse returns why two answers may differ, or "" if they must not.
 func excuse(kind servers.Kind, query *mdns.Msg, got, want string) string {
 	var why []string
 	for _, d := range differences() {

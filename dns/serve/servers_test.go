@@ -16,12 +16,12 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// primary is a server that can be killed and that returns at its address.
+// primary is a server that can be stopped and restarted on the same address.
 type primary struct {
 	config  serve.Config
 	address string
 	server  *serve.Server
-	partly  bool // one of its clusters cannot be read
+	partly  bool // one of its clusters is unreachable
 	end     func()
 }
 
@@ -51,7 +51,7 @@ func (p *primary) start(t *testing.T) {
 	}
 }
 
-// follows waits until a secondary answers with the primary's serial and the address of a pod.
+// follows waits until a secondary has the primary's serial and resolves use1/bank-0 to address.
 func follows(t *testing.T, p *primary, secondary, address string, within time.Duration) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -75,13 +75,12 @@ func follows(t *testing.T, p *primary, secondary, address string, within time.Du
 	return 0
 }
 
-// quickRefresh has a product ask and retry as our SOA says, where it would not by default.
+// quickRefresh make a server honor our short SOA timers, if it does not by default.
 var quickRefresh = map[servers.Kind][]string{
 	servers.BIND: {"min-refresh-time 1;", "min-retry-time 1;", "max-retry-time 1;"},
 }
 
-// TestSecondaries: BIND, Knot and NSD follow a served zone by its notifies and signed transfers, over a serial that wraps,
-// and over a crash on either side.
+// The secondaries follow through NOTIFY and signed transfers, across a serial wrap and a crash of either side.
 func TestSecondaries(t *testing.T) {
 	servers.Needed(t)
 	for _, kind := range []servers.Kind{servers.BIND, servers.Knot, servers.NSD} {
@@ -92,7 +91,7 @@ func TestSecondaries(t *testing.T) {
 	}
 }
 
-// TestForwarderSecondary: CoreDNS' secondary, which takes transfers unsigned and notifies from its primary's address alone.
+// CoreDNS only supports unsigned transfers, and only accepts NOTIFY from its primary's address.
 func TestForwarderSecondary(t *testing.T) {
 	if os.Getenv("QUORATE_COREDNS") == "" {
 		t.Skip("CoreDNS: set QUORATE_COREDNS to its binary")
@@ -149,7 +148,7 @@ func testSecondary(t *testing.T, kind servers.Kind, key servers.TSIGKey) {
 	served(t, p, before)
 	secondary.Start(t)
 	follows(t, p, secondary.Address, "10.1.2.1", 20*time.Second)
-	p.end() // as a crash: the secondary learns nothing of it
+	p.end() // to the secondary, this looks like a crash
 	if reply, _, err := new(mdns.Client).Exchange(question("bank-0.use1."+origin, mdns.TypeA), secondary.Address); err != nil ||
 		len(reply.Answer) != 1 {
 		t.Errorf("while the primary is down the secondary answers %v, %v", reply, err)
@@ -166,7 +165,6 @@ func testSecondary(t *testing.T, kind servers.Kind, key servers.TSIGKey) {
 	t.Logf("%s follows within %s at most", kind, slowest.Round(time.Millisecond))
 }
 
-// served waits until the primary serves another serial.
 func served(t *testing.T, p *primary, before uint32) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); p.server.Zone().Serial() == before; {

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ofSeeds are the names of services, on the wire, whose records are those of the seeds, because there are too many replicas for
-// one set (dns.MaxSet): the regions have theirs, the zone has none.
+// ofSeeds returns, in wire format, the zone-wide SRV names that list only the seeds because the replicas exceed [dns.MaxSet]. While the
+// seeds are unknown, such a name has no records but its regional names do.
 func (s *snapshot) ofSeeds(c Contents) [][]byte {
 	var out [][]byte
 	for _, p := range c.Ports {
@@ -29,7 +29,7 @@ func (s *snapshot) ofSeeds(c Contents) [][]byte {
 	return out
 }
 
-// leaveOut notes the pools of a cluster that have no Service by which they are watched.
+// leaveOut adds the cluster's pools that have no watched Service to Unwatched.
 func (c *Contents) leaveOut(cluster regions.Cluster, services map[string]string) {
 	for _, pool := range c.Topology.Pools(cluster) {
 		if services[pool.Name] != "" {
@@ -42,7 +42,7 @@ func (c *Contents) leaveOut(cluster regions.Cluster, services map[string]string)
 	}
 }
 
-// serviceNames are the names under which ports are discovered, with the replicas behind each.
+// serviceNames returns the regional and zone-wide SRV names of each port, with their replicas.
 func serviceNames(c Contents, declared []dns.Name) []dns.Name {
 	behind := map[string][]regions.ReplicaID{}
 	for _, n := range declared {

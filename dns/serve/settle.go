@@ -5,12 +5,10 @@ import (
 	"time"
 )
 
-// settleMost is how long a server that starts with what another run knew waits for what is so now.
 const settleMost = 2 * time.Second
 
-// settle waits until each cluster whose last known names would be answered was read or cannot be read, or settleMost is
-// over. Until then nobody is answered or told: clients and secondaries would keep addresses that are about to be
-// replaced. The sockets are open, so that questions wait meanwhile.
+// settle waits up to startupSyncTimeout for each cluster restored from saved state to sync or fail. Until then the server sends no
+// answers or NOTIFYs, so that nothing caches addresses that are about to change. Queries queue in the open sockets.
 func (s *Server) settle(ctx context.Context) {
 	defer close(s.settled)
 	ctx, cancel := context.WithTimeout(ctx, settleMost)
@@ -25,8 +23,8 @@ func (s *Server) settle(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	s.rebuild() // the follower may not have come to it yet
+	s.rebuild() // rebuildLoop may not have run yet
 }
 
-// Settled tells whether questions are answered: Run is under way, and what was last known was compared with clusters that can be read.
+// Settled reports whether Run has finished waiting for restored clusters and answers queries.
 func (s *Server) Settled() bool { return isClosed(s.settled) }

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestSettleEnds: a cluster that says nothing at all is not waited for longer than settleMost.
 func TestSettleEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := restoredServer(t, &hookedState{})
@@ -26,14 +25,13 @@ func TestSettleEnds(t *testing.T) {
 	})
 }
 
-// TestPauseEndsWithAChange: a secondary that did not acknowledge hears of the next change when it is made, not when its pause is over.
 func TestPauseEndsWithAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := restoredServer(t, &hookedState{})
 		n := newNotifier(server, NotifyTarget{Address: "192.0.2.1:53"})
 		served := server.zone.current.Load()
 		began := time.Now()
-		time.AfterFunc(time.Second, server.rebuild) // nothing but the view changes
+		time.AfterFunc(time.Second, server.rebuild) // the records do not change
 		if n.superseded(t.Context(), served, notifyRetryMost) || time.Since(began) != notifyRetryMost {
 			t.Errorf("without a change it waited %s", time.Since(began))
 		}
@@ -49,7 +47,7 @@ func TestPauseEndsWithAChange(t *testing.T) {
 	})
 }
 
-// pipes is a listener in memory.
+// pipes is an in-memory net.Listener.
 type pipes struct {
 	conns chan net.Conn
 	ended chan struct{}
@@ -67,7 +65,6 @@ func (p pipes) Accept() (net.Conn, error) {
 func (p pipes) Close() error   { close(p.ended); return nil }
 func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
 
-// TestHealthLeavesTheIdle: who asked once, or began to ask, does not hold a connection for long.
 func TestHealthLeavesTheIdle(t *testing.T) {
 	for what, request := range map[string]string{"idle": "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", "half a request": "GET /livez HT"} {
 		t.Run(what, func(t *testing.T) {

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestClustersAreAskedFirst: a server that knows from another run what was so once answers nobody with it, and tells no
-// secondary of it, before the clusters that can be read were; those that cannot be are not waited for.
+// A server with saved state sends no answer or NOTIFY until the reachable clusters have synced. It does not wait for unreachable ones.
 func TestClustersAreAskedFirst(t *testing.T) {
 	_, data := keptState(t) // bank-0.use1 at 10.1.0.4
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -29,7 +28,7 @@ func TestClustersAreAskedFirst(t *testing.T) {
 		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, State: &memory{data: data},
 		Transfers: serve.Transfers{NotifyTo: []serve.NotifyTarget{{Address: told.address}}},
 	})
-	time.AfterFunc(100*time.Millisecond, func() { close(read) }) // by then a server that does not wait has answered
+	time.AfterFunc(100*time.Millisecond, func() { close(read) }) // a server that did not wait would have answered by then
 	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "bank-0.use1."+origin)
 	if err != nil || len(answer.Addresses) != 1 || answer.Addresses[0].String() != "10.1.0.9" {
 		t.Errorf("the first answer is %v, %v", answer, err)
@@ -40,8 +39,7 @@ func TestClustersAreAskedFirst(t *testing.T) {
 	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
 }
 
-// TestTwoKillsInARow: a server that is killed as soon as a secondary was told leaves a state after which the next one's serials go on,
-// also where it had taken its own from a state.
+// Each server starts from the state that its predecessor had saved when it sent its first NOTIFY.
 func TestTwoKillsInARow(t *testing.T) {
 	_, data := keptState(t)
 	last := uint32(0)

@@ -10,30 +10,27 @@ import (
 	"time"
 )
 
-// Shared keeps what is known where all servers of a zone find it that run side by side: one that starts in a new place, with no
-// State of its own, begins with what the others knew.
+// Shared stores state for all servers of a zone, so that a new server without a local State starts with the records of the others.
 type Shared interface {
-	// Load gives what was last kept, as far as it can be told without asking anybody; nothing where there is nothing.
+	// Load returns the last stored data that is available locally, or nil if there is none.
 	Load(ctx context.Context) ([]byte, error)
-	// Update keeps what edit makes of what is kept now; nil leaves that as it is. Edit is called again where another server was faster.
+	// Update stores the result of edit, unless it is nil. It calls edit again after a conflicting write.
 	Update(ctx context.Context, edit func(present []byte) ([]byte, error)) error
 }
 
 const (
-	// shareAfter is how long changes are collected before they are shared, and with it the least pause between two
-	// writes. A pod's former address may be somebody else's soon; a write costs the API server about as much as the
-	// changes of a pod that is replaced do.
+	// shareAfter is how long changes are batched, and the minimum time between writes. It is short because old pod IPs get reused, and a
+	// write costs the API server about as much as replacing a pod.
 	shareAfter = 10 * time.Second
-	// shareEvery is how often it is looked without a change what others know, and whether they know it.
+	// shareEvery is how often the shared state is merged when nothing changes.
 	shareEvery = 30 * time.Second
-	// sharePatience bounds one look, also the last one, which the end of the server waits for.
+	// sharePatience bounds one update, including the final one that delays shutdown.
 	sharePatience = 5 * time.Second
-	// shareAge is how old the times of what is shared may become while nothing else changes.
+	// shareAge is how stale the shared timestamps may get before they alone cause a write.
 	shareAge = time.Hour
 )
 
-// restoreState restores the last known state and tells which serial it served. What cannot be restored is logged, and
-// is as if it was not there.
+// restoreState imports the saved state and returns the serial that the zone must exceed. It logs and skips whatever cannot be restored.
 func (s *Server) restoreState(ctx context.Context, state State) (after *uint32) {
 	if s.state = state; state == nil {
 		return nil
@@ -51,7 +48,7 @@ func (s *Server) restoreState(ctx context.Context, state State) (after *uint32) 
 	return after
 }
 
-// restoreShared restores of what others knew whatever is newer than this server's own state.
+// restoreShared imports the parts of the shared state that are newer than the local state.
 func (s *Server) restoreShared(ctx context.Context, shared Shared) (after *uint32) {
 	if s.shared = shared; shared == nil {
 		return nil
@@ -63,7 +60,7 @@ func (s *Server) restoreShared(ctx context.Context, shared Shared) (after *uint3
 	return after
 }
 
-// share keeps what is known for others, until ctx is done. A failure is logged once, until it went well again.
+// share updates the shared state until ctx is done. It logs only the first of consecutive failures.
 func (s *Server) share(ctx context.Context) {
 	told := false
 	s.afterChanges(ctx, shareAfter, shareEvery, func(ctx context.Context) {
@@ -78,9 +75,8 @@ func (s *Server) share(ctx context.Context) {
 	})
 }
 
-// merge is what is known here and by others, each cluster as whoever watches it knows it, else as who heard of it last;
-// nil where that is what is shared already. What others know better is answered from then on: of two servers, one alone
-// may have lost its way to a cluster.
+// merge imports newer data for clusters that this server cannot watch, since other servers may still reach them. It returns the merged
+// state, or nil if the shared state is up to date.
 func (s *Server) merge(present []byte) ([]byte, error) {
 	there, err := unsealState(present)
 	if _, foreign := errors.AsType[foreignState](err); foreign {
@@ -99,7 +95,7 @@ func (s *Server) merge(present []byte) ([]byte, error) {
 	return known.seal()
 }
 
-// answersLike tells whether a server would answer the same from both, for about as long. The serial is each server's own.
+// answersLike reports whether both states give the same answers and have about the same age. It ignores the serial, which is per server.
 func (k knownState) answersLike(other knownState) bool {
 	return slices.Equal(k.Seeds, other.Seeds) && slices.EqualFunc(k.Clusters, other.Clusters, func(a, b knownCluster) bool {
 		return a.Name == b.Name && a.Region == b.Region && a.Namespace == b.Namespace && maps.Equal(a.Services, b.Services) &&
@@ -107,7 +103,7 @@ func (k knownState) answersLike(other knownState) bool {
 	})
 }
 
-// equals compares all but the sequence, which each server counts for itself.
+// equals ignores Sequence because each server assigns its own.
 func (p knownPod) equals(other knownPod) bool {
 	p.Sequence, other.Sequence = 0, 0
 	return reflect.DeepEqual(p, other)

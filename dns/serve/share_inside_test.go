@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// failing is a Shared whose updates fail by turns.
+// failing is a SharedState whose updates return errs in order.
 type failing struct {
 	errs    []error
 	updates int
@@ -27,7 +27,7 @@ func (f *failing) Update(context.Context, func([]byte) ([]byte, error)) error {
 	return f.errs[f.updates-1]
 }
 
-// sharedFunc is a Shared that is told of each update.
+// sharedFunc is a SharedState that is called on each update.
 type sharedFunc func()
 
 func (sharedFunc) Load(context.Context) ([]byte, error) { return nil, nil }
@@ -37,8 +37,8 @@ func (f sharedFunc) Update(context.Context, func([]byte) ([]byte, error)) error 
 	return nil
 }
 
-// TestChangesAreSharedSoon: a pod's former address may be somebody else's by the time that a new server begins while
-// the cluster is away. Changes that go on for long are written now and then.
+// Continuous changes must still be written regularly, because an old pod IP may be reused before a new server starts from the shared
+// state.
 func TestChangesAreSharedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := restoredServer(t, &hookedState{})
@@ -65,7 +65,6 @@ func TestChangesAreSharedSoon(t *testing.T) {
 	})
 }
 
-// TestShareTellsOnce: it is tried again and again and at the end, and a failure is said once, until it went well again.
 func TestShareTellsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := restoredServer(t, &hookedState{})

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// shelf is a Shared in memory.
 type shelf struct {
 	mu     sync.Mutex
 	data   []byte
@@ -38,7 +37,7 @@ func (s *shelf) Update(_ context.Context, edit func([]byte) ([]byte, error)) err
 	return err
 }
 
-// beside is a server of bank in a place of its own: it has no state but what is shared.
+// beside returns the configuration of a server without a local State.
 func beside(shared serve.Shared, clusters ...*cluster) serve.Config {
 	config := serve.Config{Topology: bank(), Shared: shared}
 	for _, c := range clusters {
@@ -47,7 +46,7 @@ func beside(shared serve.Shared, clusters ...*cluster) serve.Config {
 	return config
 }
 
-// reads waits until the clusters that answer were read.
+// reads returns a condition that holds once the server is serving and count clusters have synced.
 func reads(count int) func(*serve.Server) bool {
 	return func(s *serve.Server) bool {
 		synced := 0
@@ -60,7 +59,6 @@ func reads(count int) func(*serve.Server) bool {
 	}
 }
 
-// sharedByTwo is what a server knew to which both clusters answered.
 func sharedByTwo(t *testing.T) *shelf {
 	t.Helper()
 	shared := &shelf{}
@@ -72,8 +70,7 @@ func sharedByTwo(t *testing.T) *shelf {
 	return shared
 }
 
-// TestColdStartInANewPlace: a server without a state of its own answers for a cluster that is away what others knew, and
-// takes nothing of it from the next one, while it brings what it has read.
+// A server without local state serves an unreachable cluster from the shared state, and preserves those records when it writes its own.
 func TestColdStartInANewPlace(t *testing.T) {
 	shared := sharedByTwo(t)
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -92,8 +89,7 @@ func TestColdStartInANewPlace(t *testing.T) {
 	}
 }
 
-// TestSharedByWhoKnowsLess: a server that began when nothing was shared, and to which a cluster does not answer, leaves what others
-// know of that cluster.
+// The server starts before anything is shared, and must not erase what another server shares later.
 func TestSharedByWhoKnowsLess(t *testing.T) {
 	knows, shared := sharedByTwo(t), &shelf{}
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -104,7 +100,7 @@ func TestSharedByWhoKnowsLess(t *testing.T) {
 		}
 		shared.mu.Lock()
 		defer shared.mu.Unlock()
-		shared.data = knows.data // meanwhile, by another one
+		shared.data = knows.data // written concurrently by another server
 		return true
 	})
 	server := runFor(t, beside(shared, euw1), reads(0))
@@ -113,7 +109,6 @@ func TestSharedByWhoKnowsLess(t *testing.T) {
 	}
 }
 
-// TestNewerStateCounts: of a server's own state and what is shared, whichever knew a cluster last.
 func TestNewerStateCounts(t *testing.T) {
 	older, newer := sharedByTwo(t), &shelf{}
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -130,7 +125,7 @@ func TestNewerStateCounts(t *testing.T) {
 	}
 }
 
-// TestSharedThatIsNotTaken: what is damaged, or of a zone that was renamed, is said and replaced; what a later version wrote is left to it.
+// A corrupt state, or that of a renamed zone, is logged and replaced. A newer format is left untouched.
 func TestSharedThatIsNotTaken(t *testing.T) {
 	good := sharedByTwo(t).data
 	renamed := bank()
@@ -166,7 +161,7 @@ func TestSharedThatIsNotTaken(t *testing.T) {
 	golden.Assert(t, said.String(), "log-shared-not-taken.golden")
 }
 
-// TestSharedGrowsNoOlder: where nothing changes it is written now and then all the same, since what is old is not answered any more.
+// An unchanged state is still rewritten occasionally, because old records expire.
 func TestSharedGrowsNoOlder(t *testing.T) {
 	shared := sharedByTwo(t)
 	use1, euw1 := bothClusters(t)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// crowd is a region of n replicas.
+// crowd returns contents in which use1 has n replicas, each with an address.
 func crowd(n int) serve.Contents {
 	c := contents()
 	c.Topology.Spec.Regions[0].Clusters[0].Replicas = n
@@ -26,7 +26,7 @@ func TestTruncation(t *testing.T) {
 	zone := serve.NewZone(crowd(200), fixed(1))
 	tests := map[string]struct {
 		transport serve.Transport
-		edns      uint16 // 0: none
+		edns      uint16 // 0 disables EDNS
 		size      int
 		cut       bool
 	}{
@@ -59,7 +59,7 @@ func TestTruncation(t *testing.T) {
 	}
 }
 
-// BenchmarkTruncation is of a region that is too large for UDP: each of its clients asks there first.
+// BenchmarkTruncation measures regions too large for UDP, which every client tries first.
 func BenchmarkTruncation(b *testing.B) {
 	for _, n := range []int{10, 100, 1000, 5000} {
 		zone := serve.NewZone(crowd(n), fixed(1))
@@ -75,8 +75,7 @@ func BenchmarkTruncation(b *testing.B) {
 	}
 }
 
-// FuzzAnswer: whatever can be unpacked gets a reply that can be packed, fits, and
-// belongs to the query.
+// FuzzAnswer checks that any parsable query gets a reply that packs, fits the size limit and has the query's ID.
 func FuzzAnswer(f *testing.F) {
 	update := question("bank-0.use1."+origin, mdns.TypeA)
 	update.Opcode = mdns.OpcodeUpdate

@@ -10,8 +10,6 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// TestSlowReader: a secondary that asks for a large zone and does not read it is left after the idle time; meanwhile it takes one
-// place of the transfers, and hardly more memory than a connection.
 func TestSlowReader(t *testing.T) {
 	a := testAnswerer()
 	a.zone = NewZone(fleet(20_000), time.Now)
@@ -22,7 +20,7 @@ func TestSlowReader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	near, far := net.Pipe() // has no buffer: the first octet that nobody reads holds it up
+	near, far := net.Pipe() // unbuffered, so the first unread byte blocks the server
 	defer func() { _ = near.Close() }()
 	done := make(chan error, 1)
 	var before, during runtime.MemStats

@@ -14,54 +14,53 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Lifetimes of the zone's own records and timers of its SOA, in seconds (RFC 1035 §3.3.13).
+// TTLs of the zone's own records, and SOA timers, in seconds (RFC 1035 §3.3.13).
 const (
-	// NegativeTTL is how long a denial may be cached: min(SOA MINIMUM, SOA TTL), RFC
-	// 2308 §5. A pod's name is asked for just before the pod appears, so it is short.
+	// NegativeTTL is how long negative answers may be cached (RFC 2308 §5). It is short because a pod's name is often queried just before
+	// the pod exists.
 	NegativeTTL = 5
 	apexTTL     = 60     // of SOA and NS
-	refresh     = 15     // a secondary that misses a NOTIFY is stale for this long
+	refresh     = 15     // how long a secondary that misses a NOTIFY stays stale
 	retry       = 5      //
-	expire      = 604800 // a week: last-known names beat none
+	expire      = 604800 // one week: stale records are better than none
 )
 
-// Contents are what a Zone answers from.
+// Contents is the input from which a Zone builds its records.
 type Contents struct {
-	// Topology gives the zone's name, the TTL and which names exist.
+	// Topology provides the zone name, the TTL and the declared names.
 	Topology *regions.Topology
-	Slots    []regions.ReplicaID // behind the seed names, slot 0 first
-	// UnknownSeeds is how many seed names there are of which it is not known whose they are; there are no Slots then.
+	Slots    []regions.ReplicaID // the replica of each seed name, in order
+	// UnknownSeeds is the number of seed names whose replicas are unknown. If it is set, Slots is empty.
 	UnknownSeeds int
-	Ports        []dns.Port // that have SRV records
-	// Endpoints are the pods of all clusters, as last known.
+	Ports        []dns.Port // ports with SRV records
+	// Endpoints are the last known pods of all clusters.
 	Endpoints []dns.Endpoint
-	// Unread are the clusters that were never read: nothing is known of their names.
+	// Unread lists the clusters that were never synced and have no saved records.
 	Unread []string
-	// Unwatched are, by cluster, the pools whose pods nobody tells of: the same is so of their names.
+	// Unwatched lists, by cluster, the pools without a watched Service. Their records are unknown too.
 	Unwatched map[string][]string
-	// Restored are the clusters that were not read yet and whose endpoints are those of the last
-	// known state, with the time when they were known.
+	// Restored maps each unsynced cluster whose endpoints come from saved state to the time of its last contact.
 	Restored map[string]time.Time
-	// Server are the addresses of ns1.<zone>, where they are known.
+	// Server holds the addresses of ns1.<zone>, if known.
 	Server []netip.Addr
 }
 
-// snapshot is one state of the zone; it is never changed once sealed.
+// snapshot is one version of the zone. It is immutable after buildTable.
 type snapshot struct {
 	origin   string // canonical
-	apex     []byte // the origin on the wire, lower case
+	apex     []byte // origin in lowercase wire format
 	serial   uint32
-	records  []dns.RecordSet // dns.Desired
-	sets     []dns.RecordSet // what a transfer holds beside the SOA: records and the server's own, sorted
+	records  []dns.RecordSet // from [dns.Desired]
+	sets     []dns.RecordSet // records plus NS and glue, sorted: a transfer without its SOA
 	declared []dns.Name
-	services []dns.Name      // of the ports, which exist as the declared names do
-	missing  map[string]bool // the clusters that were never read, and the pools that are not watched as <cluster>/<pool>
-	unread   [][]byte        // names on the wire, at and below which nothing is known
-	history  []diff          // the last changes, to this one, oldest first
-	*table                   // nil until it is sealed
+	services []dns.Name      // exist even without records, like declaredNames
+	missing  map[string]bool // unsynced clusters, and unwatched pools as <cluster>/<pool>
+	unread   [][]byte        // wire-format names at and below which records are unknown
+	history  []diff          // recent changes, oldest first
+	*table                   // nil until buildTable
 }
 
-// newSnapshot is complete but for its serial and history, and its table, which seal gives it.
+// newSnapshot returns a snapshot without serial, history or table.
 func newSnapshot(c Contents) *snapshot {
 	zone := c.Topology.Spec.DNS.Zone
 	s := &snapshot{
@@ -70,7 +69,7 @@ func newSnapshot(c Contents) *snapshot {
 		declared: dns.Names(c.Topology, c.Slots),
 		missing:  map[string]bool{},
 	}
-	s.apex, _ = appendName(nil, s.origin) // names were checked before
+	s.apex, _ = appendName(nil, s.origin) // already validated
 	for _, cluster := range c.Unread {
 		name, _ := appendName(nil, dns.ClusterName(zone, cluster))
 		s.unread, s.missing[cluster] = append(s.unread, name), true
@@ -93,16 +92,15 @@ func newSnapshot(c Contents) *snapshot {
 	return s
 }
 
-// server is the name of the zone's name server.
 func (s *snapshot) server() string { return "ns1." + s.origin }
 
-// serverSets are the NS record of the zone's name server, and its addresses where they are known.
+// serverSets returns the zone's NS record and any glue records.
 func (s *snapshot) serverSets(addresses []netip.Addr) []dns.RecordSet {
 	sets := []dns.RecordSet{{Name: s.origin, Type: dns.TypeNS, TTL: apexTTL, Values: []string{s.server()}}}
 	return append(sets, dns.AddressSets(s.server(), apexTTL, addresses)...)
 }
 
-// seal gives the snapshot its table, before anybody reads it; it has its serial.
+// seal builds the lookup table. Call it after setting the serial and before publishing the snapshot.
 func (s *snapshot) seal(seed maphash.Seed) *snapshot {
 	b := &builder{block: make([]byte, 1, 1+64*(len(s.sets)+len(s.declared)))}
 	between := s.emptyNonTerminals()
@@ -120,8 +118,7 @@ func (s *snapshot) seal(seed maphash.Seed) *snapshot {
 	return s
 }
 
-// addEmpty adds the names without records: declared ones whose replicas have no address yet, and those between
-// a name and the apex (RFC 4592 §2.2.2).
+// addEmpty adds the names without records: declared names that have no address yet, and empty non-terminals (RFC 4592 §2.2.2).
 func (s *snapshot) addEmpty(b *builder, between map[string]bool) {
 	for _, names := range [][]dns.Name{s.declared, s.services} {
 		sets := s.sets
@@ -140,7 +137,7 @@ func (s *snapshot) addEmpty(b *builder, between map[string]bool) {
 	}
 }
 
-// emptyNonTerminals are the names between all names and the apex, and the server's own.
+// emptyNonTerminals returns all ancestors of the zone's names below the apex, plus the DNS server's name.
 func (s *snapshot) emptyNonTerminals() map[string]bool {
 	out := map[string]bool{s.server(): true}
 	last := ""
@@ -161,12 +158,11 @@ func (s *snapshot) emptyNonTerminals() map[string]bool {
 	return out
 }
 
-// addNode adds a name and its sets to the table.
 func (s *snapshot) addNode(b *builder, name string, unknown bool, sets []dns.RecordSet) {
 	var space [256]byte
 	wire, ok := appendName(space[:0], name)
 	if !ok {
-		return // names were checked before
+		return // already validated
 	}
 	var flags byte
 	if unknown || s.isUnreadName(lower(wire)) {
@@ -181,7 +177,7 @@ func (s *snapshot) addNode(b *builder, name string, unknown bool, sets []dns.Rec
 	for _, set := range sets {
 		rrtype, ok := typeOf(set.Type)
 		if !ok {
-			continue // a type without a number: dns.Desired makes none
+			continue // unknown type; [dns.Desired] produces none
 		}
 		start, count := b.set(rrtype), 0
 		for _, value := range set.Values {
@@ -193,16 +189,16 @@ func (s *snapshot) addNode(b *builder, name string, unknown bool, sets []dns.Rec
 	}
 }
 
-// isMissing tells whether there may be pods behind a name that nobody told of. Where others are known, it has their
-// addresses, and a family that only the missing ones may have is denied: some resolvers (musl's) take a failure for one
-// family as one for the name.
+// isMissing reports whether a name has replicas in an unsynced cluster or unwatched pool. It is only used for names without records. A
+// partly known name returns NODATA for a missing address family, because musl treats SERVFAIL for one family as failure of the whole
+// lookup.
 func (s *snapshot) isMissing(n dns.Name) bool {
 	return len(s.missing) > 0 && slices.ContainsFunc(n.Replicas, func(id regions.ReplicaID) bool {
 		return s.missing[id.Cluster] || s.missing[id.Cluster+"/"+id.Pool]
 	})
 }
 
-// isUnreadName tells whether a name, on the wire in lower case, is that of a cluster that was never read, or below it.
+// isUnreadName reports whether a name, in lowercase wire format, is at or below one of unknownSubtrees.
 func (s *snapshot) isUnreadName(name []byte) bool {
 	for _, cluster := range s.unread {
 		if isBelow(name, cluster) {
@@ -212,10 +208,9 @@ func (s *snapshot) isUnreadName(name []byte) bool {
 	return false
 }
 
-// complete tells whether every cluster's pods are known, so that what is not there does not exist.
+// complete reports whether all pods and seeds are known, so that an absent record really does not exist.
 func (s *snapshot) complete() bool { return len(s.unread)+len(s.missing) == 0 }
 
-// soa is the record that begins and ends a transfer, and that goes with every denial under the TTL of the denial.
 func (s *snapshot) soa(ttl uint32) *mdns.SOA {
 	return &mdns.SOA{
 		Hdr: mdns.RR_Header{Name: s.origin, Rrtype: mdns.TypeSOA, Class: mdns.ClassINET, Ttl: ttl},
@@ -224,12 +219,12 @@ func (s *snapshot) soa(ttl uint32) *mdns.SOA {
 	}
 }
 
-// sameRecords tells whether a secondary would see no difference.
+// sameRecords reports whether both snapshots give the same zone transfer.
 func (s *snapshot) sameRecords(other *snapshot) bool {
 	return s.origin == other.origin && slices.EqualFunc(s.sets, other.sets, sameSet)
 }
 
-// sameAnswers tells whether nobody would see a difference.
+// sameAnswers reports whether both snapshots answer every query alike.
 func (s *snapshot) sameAnswers(other *snapshot) bool {
 	return s.sameRecords(other) && slices.EqualFunc(s.unread, other.unread, slices.Equal[[]byte]) && maps.Equal(s.missing, other.missing) &&
 		slices.EqualFunc(s.declared, other.declared, sameName) && slices.EqualFunc(s.services, other.services, sameName)

@@ -17,35 +17,31 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Source is one cluster whose pods are served.
+// Source is a cluster whose pods get DNS records.
 type Source struct {
 	Cluster   string
 	Namespace string
 	Client    kubernetes.Interface
-	// Connector, where Client is nil, gives the client of a cluster that may be known
-	// only later, or otherwise.
+	// Connector is used if Client is nil. It provides a client that may become available later, or change.
 	Connector Connector
-	// Services are the governing (headless) services: pool → service name. Only
-	// they give an endpoint its hostname.
+	// Services maps each pool to its governing (headless) Service. Only that Service gives endpoints a hostname.
 	Services map[string]string
 }
 
-// Connector knows the present way to the API server of one cluster.
+// Connector provides the current client for a cluster's API server.
 type Connector interface {
-	// Client is the present client, and a channel that is closed once another took its place.
-	// Where there is none yet the error says why, and the channel is closed once there is one.
+	// Client returns the current client, and a channel that is closed when it is replaced. If there is no client yet, it returns an
+	// error, and the channel is closed when one is available.
 	Client() (kubernetes.Interface, <-chan struct{}, error)
 }
 
-// fixed is a client that stays.
 type fixed struct{ client kubernetes.Interface }
 
 var _ Connector = fixed{}
 
-// Client is the same for ever.
+// Client always returns the same client.
 func (f fixed) Client() (kubernetes.Interface, <-chan struct{}, error) { return f.client, nil, nil }
 
-// connector is how the source's cluster is reached.
 func (s Source) connector() Connector {
 	if s.Client != nil {
 		return fixed{s.Client}
@@ -53,29 +49,28 @@ func (s Source) connector() Connector {
 	return s.Connector
 }
 
-// watcher keeps the pods of one Source; it is the store of a client-go reflector, which
-// does the listing, watching and retrying.
+// watcher tracks the pods of one Source. It is the store of a client-go reflector, which lists, watches and retries.
 type watcher struct {
 	source  Source
 	now     func() time.Time
 	log     *slog.Logger
-	changed func() // called after every change, without the lock
+	changed func() // called without the lock
 
 	mu          sync.Mutex
 	slices      *sliceSet
 	pods        []dns.Endpoint
-	toldAt      time.Time // as of when these are what the cluster told; zero: it told nothing yet
+	toldAt      time.Time // when the cluster last confirmed pods; zero if never
 	lastContact time.Time
 	err         error
-	failing     string        // the verb of the request that err is of
-	told        Told          // what was logged of err with the present client
-	synced      chan struct{} // closed when the cluster was read whole
-	reading     bool          // a stream is bringing all slices anew (KEP-3157): what is known is from before
-	failed      chan struct{} // closed when a request failed for the first time
+	failing     string        // the verb that caused err
+	told        Told          // for err, with the current client
+	synced      chan struct{} // closed after the initial sync
+	reading     bool          // a streaming list (KEP-3157) is in progress, so pods may be stale
+	failed      chan struct{} // closed on the first failed request
 
-	// What others knew later, another run or another server of the zone, which stands until the cluster tells something itself.
+	// restored holds newer pods from the saved or shared state. They are served until the next event from the cluster.
 	restored   []dns.Endpoint
-	restoredAt time.Time // zero: nothing
+	restoredAt time.Time // zero if nothing is restored
 }
 
 var (
@@ -92,7 +87,7 @@ func newWatcher(s Source, now func() time.Time, log *slog.Logger, changed func()
 	}
 }
 
-// run watches until ctx is done, with each client for as long as it is the present one.
+// run watches until ctx is done, and restarts the watch whenever the client is replaced.
 func (w *watcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		client, replaced, err := w.source.connector().Client()
@@ -109,8 +104,7 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// runWith watches until another client takes the place of this one. What is known is kept
-// until that one has read the cluster anew.
+// runWith watches until the client is replaced. The cached pods remain until the new client has synced.
 func (w *watcher) runWith(ctx context.Context, client kubernetes.Interface, replaced <-chan struct{}) {
 	ctx, end := context.WithCancel(ctx)
 	var waiting sync.WaitGroup
@@ -123,7 +117,7 @@ func (w *watcher) runWith(ctx context.Context, client kubernetes.Interface, repl
 	})
 	defer waiting.Wait()
 	defer end()
-	// The reflector's own log would repeat every failed attempt; what matters is in attempted.
+	// The reflector would log every retry. recordRequestResult logs what matters.
 	silent := logr.Discard()
 	reflector := cache.NewReflectorWithOptions(w.listWatch(client), &discoveryv1.EndpointSlice{}, w, cache.ReflectorOptions{
 		Logger: &silent, Name: "dns/" + w.source.Cluster, Backoff: retries(),
@@ -131,18 +125,17 @@ func (w *watcher) runWith(ctx context.Context, client kubernetes.Interface, repl
 	reflector.RunWithContext(klog.NewContext(ctx, silent))
 }
 
-// forgetTold has the next failure logged at once: it is another client's.
+// forgetTold ensures that the first failure of a new client is logged.
 func (w *watcher) forgetTold() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.told = Told{}
 }
 
-// attempted notes what became of a request. Logged are the first failure with a client, another cause, from time to time that it goes on
-// failing, and the first success after a failure.
+// attempted updates the watcher's status. It logs failures, throttled, and the first success after a failure.
 func (w *watcher) attempted(ctx context.Context, verb string, err error) {
 	if ctx.Err() != nil {
-		return // we stopped it ourselves
+		return // cancelled by the server
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -150,9 +143,9 @@ func (w *watcher) attempted(ctx context.Context, verb string, err error) {
 	if err == nil {
 		w.lastContact = now
 		if w.err == nil || w.failing != verb && verb != "watch" {
-			return // what may be listed and not watched is listed again and again
+			return // a successful list does not clear a failing watch
 		}
-		w.log.Warn("cluster watch restored") // as loud as the failure: who read of that must not be left with it
+		w.log.Warn("cluster watch restored") // same level as the failure, so that both are visible
 		w.err, w.told = nil, Told{}
 		return
 	}
@@ -173,7 +166,7 @@ func (w *watcher) attempted(ctx context.Context, verb string, err error) {
 	}
 }
 
-// change alters the slices under the lock and tells of it.
+// change changes the cache under the lock, and then calls onChange.
 func (w *watcher) change(alter func(*sliceSet)) error {
 	w.mu.Lock()
 	alter(w.slices)
@@ -187,7 +180,7 @@ func (w *watcher) change(alter func(*sliceSet)) error {
 	return nil
 }
 
-// current notes that the pods are now what the cluster tells, whatever others knew; the caller holds mu.
+// current records that pods is current, and discards restored pods. The caller holds mu.
 func (w *watcher) current() {
 	w.lastContact = w.now()
 	w.toldAt, w.restored, w.restoredAt = w.lastContact, nil, time.Time{}
@@ -202,16 +195,16 @@ func (w *watcher) changeOne(obj any, alter func(*sliceSet, *discoveryv1.Endpoint
 	return w.change(func(s *sliceSet) { alter(s, slice) })
 }
 
-// Add takes a new slice.
+// Add stores a new slice.
 func (w *watcher) Add(obj any) error { return w.changeOne(obj, (*sliceSet).put) }
 
-// Update takes a changed slice.
+// Update stores a changed slice.
 func (w *watcher) Update(obj any) error { return w.changeOne(obj, (*sliceSet).put) }
 
 // Delete drops a slice.
 func (w *watcher) Delete(obj any) error { return w.changeOne(obj, (*sliceSet).remove) }
 
-// Replace takes all slices there are: the cluster was read whole.
+// Replace replaces all slices and marks the cluster as synced.
 func (w *watcher) Replace(objects []any, _ string) error {
 	all := make([]*discoveryv1.EndpointSlice, 0, len(objects))
 	for _, obj := range objects {
@@ -235,10 +228,10 @@ func (w *watcher) Replace(objects []any, _ string) error {
 	})
 }
 
-// Resync has nothing to do: what is kept is what was told.
+// Resync is a no-op.
 func (w *watcher) Resync() error { return nil }
 
-// Bookmark notes that nothing has changed until now.
+// Bookmark records that the cache is still current.
 func (w *watcher) Bookmark(string) error {
 	w.mu.Lock()
 	others := !w.restoredAt.IsZero()

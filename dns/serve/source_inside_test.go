@@ -13,8 +13,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// TestWatchedOnceRead: after an outage a cluster counts as watched once it was read anew, not when the stream that will
-// bring all slices (KEP-3157) was merely opened: what is known by then is from before the outage.
+// Opening a streaming list (KEP-3157) is not enough: until it completes, the cache predates the outage.
 func TestWatchedOnceRead(t *testing.T) {
 	client, down := fake.NewClientset(), true
 	client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {

@@ -16,15 +16,13 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// retries says how fast a lost watch is taken up again. client-go's own goes to
-// half a minute, through which a returned cluster's new addresses would stay unknown.
+// retries retries faster than client-go's default of up to 30 seconds, which would delay the records of a recovered cluster.
 func retries() *wait.Backoff {
 	return &wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 6, Cap: 2 * time.Second}
 }
 
-// anyVersion is what a reflector begins with where it has to list: whatever an API server has in memory. One of several
-// may be behind the others there, for as long as it is cut off from etcd, and would tell a server that starts of pods
-// that are gone. Without a version the list is as of now.
+// anyVersion is the reflector's default for its first list. It allows a stale response from an API server that is partitioned from etcd,
+// so it is replaced with a consistent read.
 const anyVersion = "0"
 
 func (w *watcher) listWatch(client kubernetes.Interface) cache.ListerWatcher {
@@ -45,7 +43,7 @@ func (w *watcher) listWatch(client kubernetes.Interface) cache.ListerWatcher {
 			w.reads(options.SendInitialEvents != nil)
 			stream, err := api.Watch(ctx, options)
 			if options.SendInitialEvents != nil && apierrors.IsInvalid(err) {
-				return stream, err // an API server that cannot list and watch at once: the reflector does one after the other
+				return stream, err // WatchList is unsupported; the reflector falls back to list and watch
 			}
 			w.attempted(ctx, "watch", err)
 			return stream, err
@@ -59,7 +57,7 @@ func (w *watcher) reads(all bool) {
 	w.reading = all
 }
 
-// selector is for the EndpointSlices of the governing services.
+// selector selects the EndpointSlices of the governing Services.
 func (w *watcher) selector() string {
 	return discoveryv1.LabelServiceName + " in (" + strings.Join(w.services(), ",") + ")"
 }

@@ -7,21 +7,20 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// SourceStatus is how well one cluster is known.
+// SourceStatus is the sync status of one cluster.
 type SourceStatus struct {
 	Cluster string
-	// Synced: the cluster was read whole at least once, so that its names are answered.
+	// Synced is true once the initial sync has completed.
 	Synced bool
-	// LastContact is when its API server last answered or sent anything to this process; zero if never.
+	// LastContact is when this process last heard from the API server, or zero.
 	LastContact time.Time
-	// Restored is when the pods that are served were known, where they are those of the last known state; else zero.
+	// Restored is the timestamp of the saved pods that are served until the initial sync, or zero.
 	Restored time.Time
-	// Err is why it is not watched now, nil while it is: what is known may be old.
+	// Err is why the watch is down, or nil. While it is set, records may be stale.
 	Err  error
-	Pods int // with an address, as last known
+	Pods int // last known number of pods with an IP address
 }
 
-// lastKnown is when the cluster last told anything; of another run, where it was not read yet; zero if never.
 func (s SourceStatus) lastKnown() time.Time {
 	if s.Synced {
 		return s.LastContact
@@ -29,8 +28,8 @@ func (s SourceStatus) lastKnown() time.Time {
 	return s.Restored
 }
 
-// lastKnown are the pods last known, when they were, the zero time where nobody ever read the cluster, and whether it was
-// read by this process.
+// lastKnown returns the newer of the watched and restored pods, their timestamp (zero if there are neither), and whether the cluster has
+// synced.
 func (w *watcher) lastKnown() (pods []dns.Endpoint, at time.Time, synced bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -40,7 +39,7 @@ func (w *watcher) lastKnown() (pods []dns.Endpoint, at time.Time, synced bool) {
 	return w.pods, w.toldAt, w.isSynced()
 }
 
-// learns tells whether what others knew at a time is news: the cluster is not watched now, and told nothing since.
+// learns reports whether the watch is down and the given time is newer than the watcher's data.
 func (w *watcher) learns(at time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -48,7 +47,7 @@ func (w *watcher) learns(at time.Time) bool {
 	return !watched && at.After(w.toldAt) && at.After(w.restoredAt)
 }
 
-// learn takes up what others knew at a time. It stands until the cluster tells something itself.
+// learn serves saved pods until the next event from the cluster.
 func (w *watcher) learn(pods []dns.Endpoint, at time.Time) {
 	w.mu.Lock()
 	w.restored, w.restoredAt = pods, at
@@ -70,7 +69,7 @@ func (w *watcher) status() SourceStatus {
 	return out
 }
 
-// countPods counts a dual-stack pod, which comes once a family, once.
+// countPods counts distinct pods. A dual-stack pod has one endpoint per IP family.
 func countPods(pods []dns.Endpoint) int {
 	seen := map[string]bool{}
 	for _, p := range pods {

@@ -25,12 +25,12 @@ import (
 
 const namespace = "bank"
 
-// cluster is an API server in memory that can be made unreachable.
+// cluster is an in-memory API server that can be made unreachable.
 type cluster struct {
 	name   string
 	client *fake.Clientset
 	down   atomic.Bool
-	// streams are the watches under way; the test ends one to cut it.
+	// streams receives each watch opened after useManualWatchEvents.
 	streams chan *watch.RaceFreeFakeWatcher
 }
 
@@ -54,7 +54,7 @@ func newCluster(t *testing.T, name string) *cluster {
 	return c
 }
 
-// bothClusters are those of bank, with a pod each.
+// bothClusters returns the clusters of bankTopology, with one pod each.
 func bothClusters(t *testing.T) (use1, euw1 *cluster) {
 	t.Helper()
 	use1, euw1 = newCluster(t, "use1"), newCluster(t, "euw1")
@@ -63,7 +63,7 @@ func bothClusters(t *testing.T) (use1, euw1 *cluster) {
 	return use1, euw1
 }
 
-// cuttable makes the test send all events itself, over streams that it can cut.
+// cuttable lets the test send watch events and stop watches itself.
 func (c *cluster) cuttable() {
 	c.client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {
 		if c.down.Load() {
@@ -105,7 +105,7 @@ func newSlice(name, service string, endpoints ...discoveryv1.Endpoint) *discover
 	}
 }
 
-// put adds endpoints to a slice of the governing service, making it where needed.
+// put adds endpoints to a slice of the governing Service, creating the slice if necessary.
 func (c *cluster) put(t *testing.T, name string, endpoints ...discoveryv1.Endpoint) {
 	t.Helper()
 	api := c.client.DiscoveryV1().EndpointSlices(namespace)
@@ -121,7 +121,6 @@ func (c *cluster) put(t *testing.T, name string, endpoints ...discoveryv1.Endpoi
 	}
 }
 
-// set makes a slice hold just these endpoints.
 func (c *cluster) set(t *testing.T, slice *discoveryv1.EndpointSlice) {
 	t.Helper()
 	if _, err := c.client.DiscoveryV1().EndpointSlices(namespace).Update(t.Context(), slice, metav1.UpdateOptions{}); err != nil {
@@ -129,7 +128,6 @@ func (c *cluster) set(t *testing.T, slice *discoveryv1.EndpointSlice) {
 	}
 }
 
-// TestSourceFollows: the life of pods as the slices tell it, over a real socket.
 func TestSourceFollows(t *testing.T) {
 	use1 := newCluster(t, "use1")
 	use1.put(t, "four", slicePod("bank-0", "a", "10.1.0.4"))
@@ -150,11 +148,10 @@ func TestSourceFollows(t *testing.T) {
 	eventually(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
 }
 
-// TestSourceIgnores what is no replica of ours.
 func TestSourceIgnores(t *testing.T) {
 	use1 := newCluster(t, "use1")
 	nameless := slicePod("bank-1", "b", "10.1.0.5")
-	nameless.Hostname = nil // the pod's own name serves as well
+	nameless.Hostname = nil // falls back to the pod name
 	other := slicePod("bank-0", "x", "10.9.0.1")
 	web := slicePod("web-0", "w", "10.9.0.2")
 	padded := slicePod("bank-00", "z", "10.9.0.3")
@@ -169,15 +166,14 @@ func TestSourceIgnores(t *testing.T) {
 		}
 	}
 	_, address := startSynced(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}})
-	// The watch of this API server does not filter by label, so this comes through it.
+	// The fake watch ignores label selectors, so the server receives this event.
 	foreign.Endpoints[0].Addresses = []string{"10.9.0.9"}
 	use1.set(t, foreign)
 	use1.put(t, "last", slicePod("bank-2", "c", "10.1.0.6"))
 	eventually(t, address, "us-east1."+origin, "NOERROR[10.1.0.4 10.1.0.5 10.1.0.6]")
 }
 
-// TestNeverReadIsServfail: a cluster that cannot be read is not denied, the others
-// are served, the wait says what it misses, and the cluster is taken up when it comes.
+// Other clusters are still served, WaitSynced names the unsynced cluster, and it is served once it recovers.
 func TestNeverReadIsServfail(t *testing.T) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	use1.put(t, "s", slicePod("bank-0", "a", "10.1.0.4"))
@@ -207,8 +203,7 @@ func TestNeverReadIsServfail(t *testing.T) {
 	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
 }
 
-// TestUnreachableKeepsItsNames: last-known records stay through an outage, the
-// status tells of it, and a change missed meanwhile is found afterwards.
+// The status reports the outage, and a change made during it is picked up afterwards.
 func TestUnreachableKeepsItsNames(t *testing.T) {
 	use1 := newCluster(t, "use1")
 	use1.cuttable()
@@ -216,7 +211,7 @@ func TestUnreachableKeepsItsNames(t *testing.T) {
 	server, address := startSynced(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}})
 	const replica = "bank-0.use1." + origin
 	eventually(t, address, replica, "NOERROR[10.1.0.4]")
-	stream := <-use1.streams // the watch begins after the list: cut before, it would never be
+	stream := <-use1.streams // wait for the watch, which starts after the list
 	use1.down.Store(true)
 	cut := time.Now()
 	stream.Stop()
@@ -236,7 +231,6 @@ func waitStatus(t *testing.T, server *serve.Server, what string, ok func(serve.S
 	})
 }
 
-// TestLatency: from a change in the API server to the answer over the wire.
 func TestLatency(t *testing.T) {
 	use1 := newCluster(t, "use1")
 	use1.put(t, "s", slicePod("bank-0", "uid", "10.1.0.1"))
@@ -252,7 +246,7 @@ func TestLatency(t *testing.T) {
 	slices.Sort(took)
 	median := took[len(took)/2]
 	t.Logf("of %d changes: median %v, slowest %v", len(took), median, took[len(took)-1])
-	// Milliseconds on an idle machine; the median bears a busy one, and still tells a delay of our own.
+	// This takes milliseconds on an idle machine. The median tolerates a busy one, and still exposes a delay in the server.
 	if median > 250*time.Millisecond {
 		t.Errorf("half of the changes took more than %v to be answered", median)
 	}

@@ -18,33 +18,32 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// State keeps what is known of the clusters over restarts: a server that starts while a cluster
-// cannot be reached answers for it what was last known.
+// State persists the last known records, so that a restarted server can answer for an unreachable cluster.
 type State interface {
-	// Load gives what Save was last given whole; nothing where nothing was saved yet.
+	// Load returns the last saved data, or nil if there is none.
 	Load(ctx context.Context) ([]byte, error)
-	// Save keeps the data whole, or leaves what was kept before.
+	// Save replaces the data atomically.
 	Save(ctx context.Context, data []byte) error
 }
 
-// stateVersion is the format of what is kept; unknown majors are not read.
+// stateVersion is the version that is written. Other major versions are rejected on read.
 const stateVersion = "1.2"
 
-// sealedState is what is kept: the state, and its digest, since a flipped bit in an address is a wrong answer.
+// sealedState stores the state with a checksum, because a flipped bit in an address would be served as a wrong answer.
 type sealedState struct {
 	FormatVersion string          `json:"format_version"`
-	SHA256        string          `json:"sha256"` // of State as it stands there, in hex
+	SHA256        string          `json:"sha256"` // hex digest of the raw State
 	State         json.RawMessage `json:"state"`
 }
 
-// knownState is what is known of the pods of one deployment.
+// knownState holds the last known pods of one deployment.
 type knownState struct {
 	Deployment string         `json:"deployment"`
 	Zone       string         `json:"zone"`
-	Kept       time.Time      `json:"kept"`   // when; until then it was answered from
-	Serial     uint32         `json:"serial"` // that was served; a later run begins serialReserve after it, or with its clock
+	Kept       time.Time      `json:"kept"`   // when the state was saved
+	Serial     uint32         `json:"serial"` // the served serial; see serialRestartMargin
 	Clusters   []knownCluster `json:"clusters"`
-	Seeds      []knownSeed    `json:"seeds,omitempty"` // behind the seed names, in their order; none while they are not known
+	Seeds      []knownSeed    `json:"seeds,omitempty"` // in order; empty if unknown
 }
 
 type knownSeed struct {
@@ -57,8 +56,8 @@ type knownCluster struct {
 	Name      string            `json:"name"`
 	Region    string            `json:"region"`
 	Namespace string            `json:"namespace"`
-	Services  map[string]string `json:"services"` // pool → governing service
-	Known     time.Time         `json:"known"`    // when its API server last told anything
+	Services  map[string]string `json:"services"` // pool → governing Service
+	Known     time.Time         `json:"known"`    // last contact with its API server
 	Pods      []knownPod        `json:"pods"`
 }
 
@@ -71,20 +70,17 @@ type knownPod struct {
 	Sequence    uint64   `json:"sequence"`
 }
 
-// serialReserve is how far serials may have moved after the state was last kept: a server that is killed has told
-// secondaries of changes, one step or up to the clock each, that it had not written down, which takes saveAfter. Every
-// start adds it, so it is no more than that needs: what starts add beyond the clock is kept by secondaries when the
-// state is lost, and until the clock has come to it they take no change. Starts that are five minutes apart add
-// nothing.
+// serialReserve is added to the saved serial at startup, because a killed server may have published serials that it had not saved yet. It
+// is kept small: if the state is lost while serials are ahead of the clock, secondaries ignore changes until the clock catches up.
+// Restarts at least five minutes apart add no lead.
 const serialReserve = 300
 
-// foreignState is a state that is not ours: it must not be written over.
+// foreignState marks a state of another deployment, zone or format version, which this server cannot use.
 type foreignState struct{ error }
 
-// Unwrap is what it says.
+// Unwrap returns the underlying error.
 func (f foreignState) Unwrap() error { return f.error }
 
-// seal is the state as it is kept.
 func (k knownState) seal() ([]byte, error) {
 	state, err := json.Marshal(k)
 	if err != nil {
@@ -94,7 +90,7 @@ func (k knownState) seal() ([]byte, error) {
 	return json.Marshal(sealedState{stateVersion, hex.EncodeToString(sum[:]), state})
 }
 
-// unsealState reads what is kept.
+// unsealState decodes a state, and checks its version and checksum.
 func unsealState(data []byte) (knownState, error) {
 	var sealed sealedState
 	if err := json.Unmarshal(data, &sealed); err != nil {
@@ -111,7 +107,7 @@ func unsealState(data []byte) (knownState, error) {
 	if err := json.Unmarshal(sealed.State, &known); err != nil {
 		return knownState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
 	}
-	if known.Kept.IsZero() { // it is of a version before 1.2, and was kept when the last cluster told something, or later
+	if known.Kept.IsZero() { // formats before 1.2 lack the field; use the latest contact
 		for _, c := range known.Clusters {
 			known.Kept = latest(known.Kept, c.Known)
 		}
@@ -119,7 +115,7 @@ func unsealState(data []byte) (knownState, error) {
 	return known, nil
 }
 
-// known is the state to be kept now; false while nothing is known.
+// known returns the state to save, or false if no cluster is known yet.
 func (s *Server) known() (knownState, bool) {
 	s.mu.Lock()
 	topology, slots := s.topology, s.slots
@@ -152,18 +148,16 @@ func (s *Server) known() (knownState, bool) {
 }
 
 const (
-	// saveAfter is how long changes are collected before they are kept.
+	// saveAfter is how long changes are batched before saving.
 	saveAfter = time.Second
-	// saveEvery is how often the state is kept without a change, for its times.
+	// saveEvery is how often an unchanged state is saved, to refresh its timestamps.
 	saveEvery = 5 * time.Minute
 )
 
-// keep saves the state until ctx is done.
 func (s *Server) keep(ctx context.Context) { s.afterChanges(ctx, saveAfter, saveEvery, s.save) }
 
-// afterChanges does something after every change, once for all within a time, now and then without one, and once more when ctx is done. It
-// waits for what follows on the view that it looked at before it did so, the first being that of New: a change between the two would be
-// taken up minutes later.
+// afterChanges calls action after changes (debounced), after each idle interval, and once more when ctx is done. It subscribes before
+// each call, starting with the view from New, so that no change is missed.
 func (s *Server) afterChanges(ctx context.Context, within, every time.Duration, do func(context.Context)) {
 	replaced := s.begun
 	for ended := false; !ended; {
@@ -178,7 +172,6 @@ func (s *Server) afterChanges(ctx context.Context, within, every time.Duration, 
 	}
 }
 
-// sleep returns after a time, or when ctx is done.
 func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -186,11 +179,11 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// save keeps the state; a failure is logged, and the next change tries again.
+// save logs a failure; the next change retries.
 func (s *Server) save(ctx context.Context) {
 	known, ok := s.known()
 	if !ok {
-		return // what another run kept is worth more
+		return // do not overwrite a previous state with an empty one
 	}
 	data, err := known.seal()
 	if err == nil {
@@ -205,12 +198,12 @@ func (s *Server) save(ctx context.Context) {
 	s.saved.Store(s.now().Unix())
 }
 
-// StateFile keeps the state in a file of this path, mode 0600, replaced whole: a crash leaves the old one or the new one.
+// StateFile is a State stored at this path with mode 0600, and replaced atomically.
 type StateFile string
 
 var _ State = StateFile("")
 
-// Load reads the file; one that does not exist holds nothing.
+// Load reads the file, or returns nil if it does not exist.
 func (f StateFile) Load(context.Context) ([]byte, error) {
 	data, err := os.ReadFile(string(f))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -219,8 +212,7 @@ func (f StateFile) Load(context.Context) ([]byte, error) {
 	return data, err
 }
 
-// Save replaces the file by way of another in its directory, of one name always: what a server left there that was killed
-// while it wrote is written over, so that no number of crashes fills the disk.
+// Save writes a temporary file and renames it. The temporary name is fixed, so that repeated crashes cannot fill the disk.
 func (f StateFile) Save(_ context.Context, data []byte) error {
 	dir, name := filepath.Split(string(f))
 	pending, err := atomicfile.PrepareAs(atomicfile.Machine{}, filepath.Join(dir, "."+name+".new"), data, 0o600)
@@ -230,7 +222,7 @@ func (f StateFile) Save(_ context.Context, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("cannot save the DNS server state to %s: %w", f, err)
 	}
-	// the file is in its place; a directory that may not be read, or some file systems, cannot do it
+	// Best effort: this fails for unreadable directories and on some file systems.
 	_ = atomicfile.SyncDir(filepath.Dir(string(f)))
 	return nil
 }

@@ -8,12 +8,11 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestStateOfAnotherClock: a state of a time to come, kept by a clock that was ahead, would be trusted until that time has come and a week
-// more. Nobody knows how old it is, so it is left out; the small steps that clocks make are not minded.
+// A state dated in the future has an unknown age, so it is rejected. Small clock steps are tolerated.
 func TestStateOfAnotherClock(t *testing.T) {
 	_, data := keptState(t)
 	for what, test := range map[string]struct {
-		behind time.Duration // what the reader's clock is behind the writer's
+		behind time.Duration // how far the reader's clock is behind the writer's
 		want   string
 	}{
 		"a small step":  {time.Minute, "NOERROR; aa; answer"},
@@ -42,8 +41,7 @@ func TestStateOfAnotherClock(t *testing.T) {
 	}
 }
 
-// TestClusterAwayForLong: a server answers what it last knew of a cluster for however long that is away, and
-// secondaries hear from it of the others. So does one that is restarted, if the state was kept within a week.
+// An unreachable cluster's records are served indefinitely, also across restarts if the state was saved within the last week.
 func TestClusterAwayForLong(t *testing.T) {
 	for what, config := range map[string]serve.Config{"its own state": {State: &memory{}}, "the shared one": {Shared: &shelf{}}} {
 		t.Run(what, func(t *testing.T) {

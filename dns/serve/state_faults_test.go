@@ -16,7 +16,6 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestStateFileAfterAKill: what a server left that was killed while it wrote is neither read nor kept.
 func TestStateFileAfterAKill(t *testing.T) {
 	file, good := keptState(t)
 	dir := filepath.Dir(file)
@@ -37,7 +36,6 @@ func TestStateFileAfterAKill(t *testing.T) {
 	}
 }
 
-// TestStateFileIsNoWayElsewhere: a link in the place of the file being written is not followed.
 func TestStateFileIsNoWayElsewhere(t *testing.T) {
 	dir := t.TempDir()
 	other := filepath.Join(dir, "other")
@@ -55,7 +53,7 @@ func TestStateFileIsNoWayElsewhere(t *testing.T) {
 	}
 }
 
-// sharedLog is a log that the server and the test use at once.
+// sharedLog collects log output, and is safe for concurrent use.
 type sharedLog struct{ dnstest.Log }
 
 func (l *sharedLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
@@ -64,7 +62,7 @@ func (l *sharedLog) says(what string) bool { return l.count(what) > 0 }
 
 func (l *sharedLog) count(what string) int { return strings.Count(l.String(), what) }
 
-// lines are those of a level without their times, each once.
+// lines returns the distinct messages of a level, without timestamps.
 func (l *sharedLog) lines(level string) string {
 	var out []string
 	for line := range strings.Lines(l.String()) {
@@ -75,8 +73,6 @@ func (l *sharedLog) lines(level string) string {
 	return strings.Join(out, "")
 }
 
-// TestStateThatCannotBeKept: a full disk and a directory that is none are told with what follows from it, and names are
-// answered all the same.
 func TestStateThatCannotBeKept(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -97,7 +93,7 @@ func TestStateThatCannotBeKept(t *testing.T) {
 			server := runFor(t, serve.Config{
 				Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, State: test.state, Log: log.logger(),
 			}, func(s *serve.Server) bool {
-				return complete(s) && log.count("level=ERROR") > 1 // it cannot be read, either
+				return complete(s) && log.count("level=ERROR") > 1 // loading fails too
 			})
 			said.WriteString(test.name + ":\n" + strings.ReplaceAll(log.lines("ERROR"), filepath.Dir(file), "DIRECTORY"))
 			if got := answerTo(server, "bank-0.use1."); !strings.Contains(got, "10.1.0.4") {

@@ -18,7 +18,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// runFor runs a server until a condition holds, then stops it.
 func runFor(t *testing.T, c serve.Config, until func(*serve.Server) bool) *serve.Server {
 	t.Helper()
 	if c.Now == nil {
@@ -38,7 +37,6 @@ func complete(s *serve.Server) bool {
 	return view.Complete()
 }
 
-// keptState is a state in which both clusters of bank are known.
 func keptState(t *testing.T) (file string, data []byte) {
 	t.Helper()
 	use1, euw1 := bothClusters(t)
@@ -61,7 +59,7 @@ func answerTo(s *serve.Server, name string) string {
 	return brief(s.Zone().Answer(question(name+origin, mdns.TypeA), serve.UDP))
 }
 
-// TestColdStart: while a cluster cannot be reached its last known names are answered, over several starts, until it is read.
+// An unreachable cluster's saved records are served across several restarts, until it syncs.
 func TestColdStart(t *testing.T) {
 	file, _ := keptState(t)
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -101,7 +99,6 @@ func TestColdStart(t *testing.T) {
 	}
 }
 
-// memory is a state in memory.
 type memory struct {
 	mu   sync.Mutex
 	data []byte
@@ -117,14 +114,13 @@ func (m *memory) Save(_ context.Context, data []byte) error {
 	return m.err
 }
 
-// left is what a server that is killed now leaves behind.
+// left returns the state that a crash would leave now.
 func (m *memory) left() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.data
 }
 
-// TestStateThatIsNotTaken: what is damaged or somebody else's is said and left out; nothing wrong is answered.
 func TestStateThatIsNotTaken(t *testing.T) {
 	_, good := keptState(t)
 	edited := func(edit func(*regions.Topology)) *regions.Topology {
@@ -144,7 +140,7 @@ func TestStateThatIsNotTaken(t *testing.T) {
 		topology *regions.Topology
 		source   *serve.Source
 		now      time.Duration
-		errors   int // how many are logged: a second one where the state is not written over
+		errors   int // number logged; a second one means that saving is disabled
 	}{
 		{name: "nothing kept"},
 		{name: "empty", data: []byte{}},
@@ -196,7 +192,6 @@ func TestStateThatIsNotTaken(t *testing.T) {
 	golden.Assert(t, said.String(), "log-state-not-taken.golden")
 }
 
-// TestStateFile: what cannot be written leaves what was there.
 func TestStateFile(t *testing.T) {
 	dir := t.TempDir()
 	file := serve.StateFile(filepath.Join(dir, "state"))
@@ -226,7 +221,7 @@ func TestStateFile(t *testing.T) {
 	}
 }
 
-// FuzzState: whatever is kept, a server starts.
+// FuzzState checks that a server starts with any saved data.
 func FuzzState(f *testing.F) {
 	f.Add([]byte(`{"format_version":"1.0","sha256":"","state":{}}`))
 	f.Add([]byte(`{"format_version":"1.0","state":null}`))

@@ -8,33 +8,31 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// table holds the record sets of one snapshot as they go over the wire, found by name. All of it lies
-// in one block of memory, so that a hundred thousand names cost the garbage collector nothing,
-// and an answer is a few copies.
+// table holds a snapshot's RRsets in wire format, indexed by name. A single byte slice keeps large zones cheap for the garbage collector,
+// and makes an answer a few copies.
 //
-// A node in the block is its name's length in one octet, its name on the wire in lower case, its flags,
-// the number of its sets, and the sets. A set is its type (2 octets), the number of its records (4), their
-// length (4), and the records: the answer section as it is sent right after a
-// question, every owner a pointer to it (RFC 1035 §4.1.4). Names inside the records stand in full.
+// A node consists of the name's length (1 byte), the name in lowercase wire format, flags (1), the RRset count (1) and the RRsets. An
+// RRset consists of its type (2), record count (4), length (4) and records. The records are a ready-made answer section: owners are
+// compression pointers to the question (RFC 1035 §4.1.4), and names in RDATA are uncompressed.
 type table struct {
 	seed  maphash.Seed
-	slots []uint32 // of a hash: where a node begins, 0: nowhere; a power of two, half of them empty at least
-	block []byte   // its first octet is no node's
+	slots []uint32 // hash table of node offsets, 0 if empty; a power of two in size, at most half full
+	block []byte   // offset 0 is unused
 }
 
 const (
 	setHeader   = 10
-	ownPointer  = 0xc00c // to the name in the question, which begins at octet 12
-	headerSize  = 12     // of a message
-	recordFixed = 12     // the octets of a record before its data, its owner being a pointer
-	ednsSize    = 11     // an OPT record without options
-	// unknownFlag marks a name of which nothing can be said: its clusters were never read.
+	ownPointer  = 0xc00c // the question starts at byte 12
+	headerSize  = 12
+	recordFixed = 12 // bytes before RDATA, with a compressed owner
+	ednsSize    = 11 // without options
+	// unknownFlag marks a name whose records are unknown, which returns SERVFAIL.
 	unknownFlag = 1
 )
 
-// entry is a node as it is found: views into the block.
+// entry is a decoded node. Its slices point into the table's block.
 type entry struct {
-	name  []byte // wire form, lower case
+	name  []byte // lowercase wire format
 	flags byte
 	sets  []byte
 	count int
@@ -42,21 +40,19 @@ type entry struct {
 
 func (e entry) unknown() bool { return e.flags&unknownFlag != 0 }
 
-// set is a record set as it is found.
 type set struct {
 	rrtype  uint16
 	count   int
 	records []byte
 }
 
-// at reads the node at an offset of the block, and gives the offset of the set that would follow.
 func (t *table) at(offset uint32) entry {
 	b := t.block[offset:]
 	n := int(b[0])
 	return entry{name: b[1 : 1+n], flags: b[1+n], count: int(b[2+n]), sets: b[3+n:]}
 }
 
-// find is the node of a name on the wire, in lower case.
+// find looks up a name in lowercase wire format.
 func (t *table) find(name []byte) (entry, bool) {
 	mask := uint64(len(t.slots) - 1)
 	for i := maphash.Bytes(t.seed, name) & mask; ; i = (i + 1) & mask {
@@ -70,7 +66,6 @@ func (t *table) find(name []byte) (entry, bool) {
 	}
 }
 
-// each goes through the sets of a node.
 func (e entry) each() iter.Seq[set] {
 	return func(yield func(set) bool) {
 		rest := e.sets
@@ -92,7 +87,6 @@ func readSet(b []byte) set {
 	}
 }
 
-// of is the set of a type.
 func (e entry) of(rrtype uint16) (set, bool) {
 	rest := e.sets
 	for range e.count {
@@ -105,8 +99,8 @@ func (e entry) of(rrtype uint16) (set, bool) {
 	return set{}, false
 }
 
-// rrs are the records of a set under an owner name in presentation form, up to the first that ends beyond so many
-// octets: an answer that is cut to them is cut by that one, too, and the rest need not be read.
+// rrs unpacks the records with the given owner name. It stops after the first record that ends beyond maxSize, which is enough to trigger
+// truncation.
 func (s set) rrs(owner string, most int) []mdns.RR {
 	out := make([]mdns.RR, 0, min(s.count, 1+most/recordFixed))
 	for b := s.records; len(b) >= recordFixed && len(s.records)-len(b) <= most; {
@@ -116,7 +110,7 @@ func (s set) rrs(owner string, most int) []mdns.RR {
 			Ttl: binary.BigEndian.Uint32(b[6:]), Rdlength: size,
 		}
 		data := b[recordFixed : recordFixed+size]
-		if rr, _, err := mdns.UnpackRRWithHeader(header, data, 0); err == nil { // it was packed here
+		if rr, _, err := mdns.UnpackRRWithHeader(header, data, 0); err == nil { // always succeeds: this package packed it
 			out = append(out, rr)
 		}
 		b = b[recordFixed+int(size):]
@@ -124,14 +118,14 @@ func (s set) rrs(owner string, most int) []mdns.RR {
 	return out
 }
 
-// builder makes a table. Nodes are added one after the other, each followed by its sets.
+// builder builds a recordTable. Add each node, followed by its RRsets.
 type builder struct {
 	block []byte
-	nodes []uint32 // where they begin
-	sets  int      // where the number of sets of the last node stands
+	nodes []uint32
+	sets  int // position of the current node's RRset count
 }
 
-// node begins a node; the name is on the wire, in lower case.
+// node starts a node for a name in lowercase wire format.
 func (b *builder) node(name []byte, flags byte) {
 	b.nodes = append(b.nodes, uint32(len(b.block))) //nolint:gosec // a block is far smaller than 4 GiB
 	b.block = append(b.block, byte(len(name)))
@@ -140,7 +134,7 @@ func (b *builder) node(name []byte, flags byte) {
 	b.block = append(b.block, flags, 0)
 }
 
-// set begins a set of the last node; end closes it.
+// set starts an RRset in the current node. Close it with endRRSet.
 func (b *builder) set(rrtype uint16) (start int) {
 	b.block[b.sets]++
 	b.block = binary.BigEndian.AppendUint16(b.block, rrtype)
@@ -148,7 +142,7 @@ func (b *builder) set(rrtype uint16) (start int) {
 	return len(b.block)
 }
 
-// record adds a record to the last set; data appends what the record holds.
+// record adds a record to the current RRset; appendValue appends its RDATA.
 func (b *builder) record(rrtype uint16, ttl int, data func([]byte) ([]byte, bool)) bool {
 	start := len(b.block)
 	b.block = binary.BigEndian.AppendUint16(b.block, ownPointer)
@@ -167,7 +161,7 @@ func (b *builder) record(rrtype uint16, ttl int, data func([]byte) ([]byte, bool
 	return true
 }
 
-// end closes the set that began at start and has this many records; an empty one is taken back.
+// end closes the RRset that began at start, or removes it if it is empty.
 func (b *builder) end(start, count int) {
 	if count == 0 {
 		b.block = b.block[:start-setHeader]
@@ -178,7 +172,7 @@ func (b *builder) end(start, count int) {
 	binary.BigEndian.PutUint32(b.block[start-4:], uint32(len(b.block)-start)) //nolint:gosec // far fewer
 }
 
-// table indexes what was added.
+// table indexes the nodes and returns the table.
 func (b *builder) table(seed maphash.Seed) *table {
 	size := 1
 	for size < 2*(len(b.nodes)+1) {

@@ -13,11 +13,10 @@ import (
 	"time"
 )
 
-// streamBuffer is what a connection holds for reading and for writing; a longer message takes more while it is read.
+// streamBuffer is the size of a connection's read and write buffers. Longer messages are allocated separately.
 const streamBuffer = 4 << 10
 
-// streams answers the queries of TCP connections (RFC 7766): those of one connection in their order, as
-// many as it sends before it reads.
+// streams serves DNS over TCP (RFC 7766). Pipelined queries are answered in order.
 type streams struct {
 	answerer
 	limits    Limits
@@ -25,7 +24,7 @@ type streams struct {
 	listener  net.Listener
 
 	mu      sync.Mutex
-	open    map[net.Conn]netip.Addr // whose each connection is
+	open    map[net.Conn]netip.Addr // connection → client address
 	clients clients
 	ending  bool
 	group   sync.WaitGroup
@@ -37,10 +36,10 @@ func newStreams(a answerer, l Limits, t *transfers, listener net.Listener) *stre
 
 func (s *streams) String() string { return "tcp " + s.listener.Addr().String() }
 
-// acceptPause is how long nothing is accepted after a connection could not be, for want of descriptors as a rule.
+// acceptPause is the wait after a failed Accept, usually caused by a lack of file descriptors.
 const acceptPause = 50 * time.Millisecond
 
-// serve answers until stop is called.
+// serve accepts connections until stop is called.
 func (s *streams) serve() error {
 	defer s.group.Wait()
 	for {
@@ -59,7 +58,7 @@ func (s *streams) serve() error {
 	}
 }
 
-// begin answers a connection, if its client may have one more.
+// begin serves a connection in a new goroutine, or closes it if it exceeds a limit.
 func (s *streams) begin(conn net.Conn) {
 	from := addressOf(conn.RemoteAddr())
 	s.mu.Lock()
@@ -96,7 +95,7 @@ func (s *streams) isEnding() bool {
 	return s.ending
 }
 
-// stop ends serve: connections that wait for a query at once, those that send when ctx ends.
+// stop closes idle connections immediately, and those that are still writing when ctx is done.
 func (s *streams) stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.ending = true
@@ -115,7 +114,6 @@ func (s *streams) stop(ctx context.Context) error {
 	return err
 }
 
-// stream is one connection.
 type stream struct {
 	answerer
 	*streams
@@ -125,8 +123,8 @@ type stream struct {
 	out   []byte
 }
 
-// serve answers the connection's queries until it ends, is silent for too long, or sends what is none. Replies to
-// queries that came together go together; none waits for a query that is still to come, or is lost with the connection.
+// serve answers queries until the connection closes, idles out or sends an invalid message. Replies to pipelined queries are batched, and
+// always flushed before a blocking read or a return.
 func (c *stream) serve() error {
 	writer := bufio.NewWriterSize(c.conn, streamBuffer)
 	reader := bufio.NewReaderSize(flushedFirst{c.conn, writer}, streamBuffer)
@@ -145,13 +143,13 @@ func (c *stream) serve() error {
 	}
 }
 
-// flushedFirst reads once what was written is sent: whoever is waited for may wait for that.
+// flushedFirst flushes pending replies before each read, because the client may be waiting for them.
 type flushedFirst struct {
 	io.Reader
 	written *bufio.Writer
 }
 
-// Read sends, then reads.
+// Read flushes, then reads.
 func (f flushedFirst) Read(p []byte) (int, error) {
 	if err := f.written.Flush(); err != nil {
 		return 0, err
@@ -159,7 +157,7 @@ func (f flushedFirst) Read(p []byte) (int, error) {
 	return f.Reader.Read(p)
 }
 
-// read is the next query; it and the wait for it may take the idle time.
+// read reads the next query within the idle timeout.
 func (c *stream) read(reader *bufio.Reader) ([]byte, error) {
 	if c.isEnding() {
 		return nil, io.EOF
@@ -189,7 +187,7 @@ func (c *stream) read(reader *bufio.Reader) ([]byte, error) {
 	return c.query[:size], err
 }
 
-// answer writes the reply to a query, or the zone where that is asked for. A reply to what is no query at all ends the connection.
+// answer writes a reply or a zone transfer. It returns an error, which closes the connection, if the message is not a query.
 func (c *stream) answer(writer *bufio.Writer, wire []byte) error {
 	if isTransfer(wire) {
 		if query, ok := c.answerer.read(wire); ok {
@@ -209,7 +207,7 @@ func (c *stream) answer(writer *bufio.Writer, wire []byte) error {
 	return writeMessage(writer, c.out)
 }
 
-// writeMessage writes a message with its length before it (RFC 1035 §4.2.2).
+// writeMessage writes a message with its length prefix (RFC 1035 §4.2.2).
 func writeMessage(w *bufio.Writer, message []byte) error {
 	var length [2]byte
 	binary.BigEndian.PutUint16(length[:], uint16(len(message))) //nolint:gosec // no message is longer

@@ -3,21 +3,20 @@ package serve
 import "time"
 
 const (
-	// tellChanges is how often at most a failure that goes on is logged in full: a cluster that comes and goes must not fill the log.
+	// tellChanges is the minimum time between full log messages, so that a flapping cluster cannot flood the log.
 	tellChanges = time.Minute
-	// tellAgain is how often it is logged that a failure goes on.
-	tellAgain = 10 * time.Minute
+	tellAgain   = 10 * time.Minute
 )
 
-// Told is what was logged of a failure that goes on; the zero value: nothing.
+// Told limits log messages about an ongoing failure. The zero value is ready to use.
 type Told struct {
 	cause     string
 	began     time.Time
-	full, any time.Time // when it was last logged in full, and at all
+	full, any time.Time
 }
 
-// Next tells how to log a failure at this time: in full when it begins and when its cause is another one, and briefly, with how long it
-// lasts, from time to time. The cause is in words that are the same at every attempt.
+// Next decides how to log a failure: in full when it starts or its cause changes, and otherwise as an occasional brief reminder. It also
+// returns how long the failure has lasted. cause must be stable across retries.
 func (t *Told) Next(cause string, now time.Time) (full, brief bool, lasts time.Duration) {
 	if t.began.IsZero() {
 		t.began = now

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// TestTold: a failure that goes on is told whole when it begins and when its cause changes, and briefly while it lasts.
 func TestTold(t *testing.T) {
 	begin := time.Unix(1_700_000_000, 0)
 	var told serve.Told
@@ -18,7 +17,7 @@ func TestTold(t *testing.T) {
 	}{
 		{0, "silent", true, false},
 		{2 * time.Second, "silent", false, false},
-		{4 * time.Second, "refused", false, false}, // it may come and go
+		{4 * time.Second, "refused", false, false}, // too soon: the cause may be flapping
 		{time.Minute, "refused", true, false},
 		{10 * time.Minute, "refused", false, false},
 		{11 * time.Minute, "refused", false, true},

@@ -14,27 +14,27 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Transfers say who may have the whole zone. The zero value is nobody.
+// Transfers configures zone transfers. The zero value denies all of them.
 type Transfers struct {
-	// AllowPrefixes are the addresses of secondaries. A query that none of them holds needs a key.
+	// AllowPrefixes are the source addresses that may transfer the zone without a key.
 	AllowPrefixes []netip.Prefix
-	// Keys are those that may ask for the zone from anywhere, and that messages may be signed with.
+	// Keys are the TSIG keys for signed messages. Each allows transfers from any address.
 	Keys []Key
-	// NotifyTo are told of every change (RFC 1996).
+	// NotifyTo lists the secondaries that receive a NOTIFY for every change (RFC 1996).
 	NotifyTo []NotifyTarget
 }
 
-// NotifyTarget is a secondary to be told of changes.
+// NotifyTarget is a secondary that receives NOTIFY messages.
 type NotifyTarget struct {
 	Address string // host:port
-	Key     string // the name of one of the keys; empty: unsigned
+	Key     string // name of one of Transfers.Keys; empty for unsigned
 }
 
-// transfers answers for whole zones (RFC 5936, RFC 1995).
+// transfers serves AXFR (RFC 5936) and IXFR (RFC 1995).
 type transfers struct {
 	zone      *Zone
 	allow     []netip.Prefix
-	running   chan struct{} // holds an item for each transfer under way
+	running   chan struct{} // semaphore for concurrent transfers
 	counters  *transferCounters
 	followers followers
 	ahead     ahead
@@ -47,13 +47,13 @@ func newTransfers(zone *Zone, t Transfers, most int) *transfers {
 	}
 }
 
-// isTransfer tells whether a message asks for a zone, as far as that can be told without taking it apart.
+// isTransfer reports whether a message is an AXFR or IXFR query, without unpacking it.
 func isTransfer(wire []byte) bool {
 	qtype := questionType(wire)
 	return qtype == mdns.TypeAXFR || qtype == mdns.TypeIXFR
 }
 
-// questionType is the type that a query asks for; 0 where that cannot be told.
+// questionType returns the query type without unpacking the message, or 0 if it cannot be determined.
 func questionType(wire []byte) uint16 {
 	if len(wire) < headerSize || wire[2]&^bitRecursionDesired != 0 {
 		return 0
@@ -71,14 +71,14 @@ func questionType(wire []byte) uint16 {
 	return binary.BigEndian.Uint16(wire[i+1:])
 }
 
-// allowed: by the address, or by a key.
+// allowed accepts a valid signature, or an unsigned query from an allowed address.
 func (t *transfers) allowed(query asked, from netip.Addr) bool {
 	return query.signed.valid() ||
 		query.signed.tsig == nil && slices.ContainsFunc(t.allow, func(p netip.Prefix) bool { return p.Contains(canonicalAddr(from)) })
 }
 
-// single is the reply to a secondary that asks over UDP for what changed: the present SOA, by which it learns whether to come over
-// TCP for the rest (RFC 1995 §2: what fits may be sent, and whatever does not becomes the SOA alone). It is refused as over TCP.
+// single answers IXFR over UDP with only the current SOA, so that an outdated secondary retries over TCP (RFC 1995 §2). The same access
+// rules apply as over TCP.
 func (t *transfers) single(dst []byte, a *answerer, query asked, from netip.Addr) []byte {
 	s := t.zone.current.Load()
 	reply := t.refusal(s, query, from)
@@ -86,20 +86,19 @@ func (t *transfers) single(dst []byte, a *answerer, query asked, from netip.Addr
 		t.counters.refused.Add(1)
 	} else {
 		reply = s.serialAlone(query.Msg)
-		has, _ := serialOf(query) // it says so, or was refused
+		has, _ := serialOf(query) // rejectionReply checked that it is present
 		t.compare(a.log, from, has)
 	}
 	return a.send(dst, query, reply, UDP)
 }
 
-// serialAlone is the reply that tells a secondary which serial there is, and no more.
 func (s *snapshot) serialAlone(query *mdns.Msg) *mdns.Msg {
 	reply := new(mdns.Msg).SetReply(query)
 	reply.Authoritative, reply.Compress, reply.Answer = true, true, []mdns.RR{s.soa(apexTTL)}
 	return reply
 }
 
-// answer sends the zone, or why not. An error means that the connection is of no use any more.
+// answer sends the zone or an error reply. If it returns an error, the connection is unusable.
 func (t *transfers) answer(a *answerer, query asked, from netip.Addr, write func([]byte) error) error {
 	s := t.zone.current.Load()
 	if reply := t.refusal(s, query, from); reply != nil {
@@ -107,7 +106,7 @@ func (t *transfers) answer(a *answerer, query asked, from netip.Addr, write func
 		return write(a.send(nil, query, reply, TCP))
 	}
 	has, changes := serialOf(query)
-	if changes && !serialLess(has, s.serial) { // some ask so whenever they refresh
+	if changes && !serialLess(has, s.serial) { // up to date; some secondaries refresh with IXFR
 		t.saw(a, from, has)
 		return write(a.send(nil, query, s.serialAlone(query.Msg), TCP))
 	}
@@ -132,21 +131,21 @@ func (t *transfers) answer(a *answerer, query asked, from netip.Addr, write func
 	return err
 }
 
-// saw remembers that whoever asked from an address has the zone of a serial.
+// saw records a secondary's serial, and warns if it is ahead.
 func (t *transfers) saw(a *answerer, from netip.Addr, serial uint32) {
 	t.followers.sent(from, serial)
 	t.compare(a.log, from, serial)
 }
 
-// refusal is the reply where the zone is not sent; nil where it is. A zone of which a cluster was never read is not:
-// a secondary would take what is missing for what does not exist.
+// refusal returns the error reply to a transfer query, or nil if the transfer may proceed. An incomplete zone is never sent, because the
+// secondary would return NXDOMAIN for the unknown names.
 func (t *transfers) refusal(s *snapshot, query asked, from netip.Addr) *mdns.Msg {
 	if reply := query.signed.refusal(query.Msg); reply != nil {
 		return reply
 	}
 	reply := new(mdns.Msg).SetReply(query.Msg)
 	switch {
-	case !acceptEDNS(query.Msg, reply): // which says why
+	case !acceptEDNS(query.Msg, reply): // acceptEDNS sets the rcode
 	case len(query.Question) != 1, !query.saysWhatItHas():
 		reply.Rcode = mdns.RcodeFormatError
 	case query.Question[0].Qclass != mdns.ClassINET || !t.allowed(query, from):
@@ -161,19 +160,19 @@ func (t *transfers) refusal(s *snapshot, query asked, from netip.Addr) *mdns.Msg
 	return reply
 }
 
-// isApex tells whether a name in presentation form is the zone's own.
+// isApex takes a name in presentation format.
 func (s *snapshot) isApex(name string) bool {
 	wire, ok := appendName(nil, name)
 	return ok && string(lower(wire)) == string(s.apex)
 }
 
-// saysWhatItHas tells of a question for what changed whether it has the SOA of the zone that is held (RFC 1995 §3).
+// saysWhatItHas returns false for an IXFR query that lacks the client's SOA (RFC 1995 §3).
 func (q asked) saysWhatItHas() bool {
 	_, ok := serialOf(q)
 	return ok || q.qtype() != mdns.TypeIXFR
 }
 
-// serialOf is what the secondary has, where it asks for what changed since (RFC 1995 §3).
+// serialOf returns the secondary's serial from an IXFR query (RFC 1995 §3).
 func serialOf(query asked) (uint32, bool) {
 	if query.qtype() != mdns.TypeIXFR || len(query.Ns) == 0 {
 		return 0, false
@@ -185,14 +184,14 @@ func serialOf(query asked) (uint32, bool) {
 	return soa.Serial, true
 }
 
-// messageSize is how much of a transfer goes into one message, before names are shortened: well below 64 KiB with a
-// signature, and within the reach of the pointers that shorten them for the most part.
+// messageSize is the uncompressed size of one message. It leaves room for a TSIG record within 64 KiB, and keeps most names within reach
+// of compression pointers.
 const messageSize = 32 << 10
 
-// errTooLarge is for a record that fits into no message: it cannot be made of valid values.
+// errTooLarge cannot occur with valid record values.
 var errTooLarge = errors.New("a record exceeds the maximum DNS message size")
 
-// sendAll sends records in as many messages as they take, each signed where the query was.
+// sendAll splits records into messages, and signs each if the query was signed.
 func sendAll(query asked, records func(yield func(mdns.RR) bool), write func([]byte) error) error {
 	m := transferMessage{query: query, write: write}
 	for rr := range records {
@@ -203,14 +202,14 @@ func sendAll(query asked, records func(yield func(mdns.RR) bool), write func([]b
 	return m.flush()
 }
 
-// transferMessage is the message being filled.
+// transferMessage batches the records of a transfer into messages.
 type transferMessage struct {
 	query  asked
 	write  func([]byte) error
 	rrs    []mdns.RR
 	size   int
-	before string // the signature of the message before
-	later  bool   // one was sent
+	before string
+	later  bool
 	err    error
 }
 
@@ -228,7 +227,7 @@ func (m *transferMessage) add(rr mdns.RR) error {
 	return nil
 }
 
-// flush sends what was added. The question stands in the first message alone (RFC 5936 §2.2.1).
+// flush sends the pending records. Only the first message includes the question (RFC 5936 §2.2.1).
 func (m *transferMessage) flush() error {
 	if len(m.rrs) == 0 {
 		return nil
@@ -248,7 +247,6 @@ func (m *transferMessage) flush() error {
 	return m.write(wire)
 }
 
-// check tells everything that is wrong.
 func (t Transfers) check() error {
 	ring, err := newKeyring(t.Keys)
 	problems := multierror.Append(nil, err)
@@ -265,20 +263,18 @@ func (t Transfers) check() error {
 	return problems.ErrorOrNil()
 }
 
-// transferFloor is the least pace of a transfer, in octets a second, over all that was sent so far: that of a bad line. A secondary
-// that stays below it gives its place to another.
+// transferFloor is the minimum average throughput, that of a poor link. Slower transfers are aborted to free capacity for others.
 const transferFloor = 64 << 10
 
-// pace bounds how long a transfer may take: each message has the idle time to be taken in, and all of them together have
-// it once, and beside it what the floor allows for their octets. A zone that is large enough is sent in many messages, so that a
-// bound on each alone would let a slow reader have its place for an hour.
+// pace allows each message the idle timeout, and the whole transfer the idle timeout plus its size at the minimum throughput. With only a
+// per-message limit, a slow reader of a large zone could occupy a transfer for an hour.
 type pace struct {
 	began time.Time
 	idle  time.Duration
-	sent  int // octets, those of the next message included
+	sent  int // including the next message
 }
 
-// until is when a message of this many octets, sent from now on, must have been taken in.
+// until counts a message of the given size, and returns its write deadline.
 func (p *pace) until(now time.Time, octets int) time.Time {
 	p.sent += octets
 	all := p.began.Add(p.idle + time.Duration(p.sent)*time.Second/transferFloor)

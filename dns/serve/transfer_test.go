@@ -23,7 +23,7 @@ var (
 	testKey  = serve.Key{Name: "Transfer.", Algorithm: "hmac-sha512", Secret: secret}
 )
 
-// transferOf asks for a zone and gives all records, how many messages they came in, and the rcode.
+// transferOf returns the transferred records, the number of messages and the rcode.
 func transferOf(t *testing.T, address string, query *mdns.Msg, key *serve.Key) (rrs []mdns.RR, messages, rcode int) {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", address, 5*time.Second)
@@ -92,7 +92,7 @@ func lines(rrs []mdns.RR) []string {
 	return out
 }
 
-// TestTransferAccess: nobody has the zone who is not named, and nobody has it while a cluster was never read.
+// Only allowed addresses and keys can transfer the zone, and only once every cluster has synced.
 func TestTransferAccess(t *testing.T) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4", "10.1.0.5"))
@@ -150,7 +150,6 @@ func TestTransferAccess(t *testing.T) {
 	}
 }
 
-// TestTransferOfALargeZone comes in several messages, each signed, and is what is served.
 func TestTransferOfALargeZone(t *testing.T) {
 	const n = 2000
 	cluster := newCluster(t, "use1")
@@ -173,7 +172,7 @@ func TestTransferOfALargeZone(t *testing.T) {
 	for _, rr := range rrs {
 		got[strings.Join(strings.Fields(rr.String()), " ")] = true
 	}
-	want := 3 // SOA, NS, the server's address
+	want := 3 // SOA, NS and glue
 	for _, set := range server.Zone().Records() {
 		for _, v := range set.Values {
 			if line := fmt.Sprintf("%s %d IN %s %s", set.Name, set.TTL, set.Type, v); !got[line] {
@@ -187,7 +186,7 @@ func TestTransferOfALargeZone(t *testing.T) {
 	}
 }
 
-// TestIncrementalTransfers, over the wrap of the serial: what a secondary that applies them holds is what is served.
+// Applying the diffs must reproduce the served zone, also across a serial wrap.
 func TestIncrementalTransfers(t *testing.T) {
 	const first = 1<<32 - 3
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
@@ -235,7 +234,7 @@ func TestIncrementalTransfers(t *testing.T) {
 	if err := server.SetTopology(longer); err != nil {
 		t.Fatal(err)
 	}
-	follow() // a set whose lifetime alone changes goes and comes whole
+	follow() // a TTL change replaces the whole RRset
 	for _, ahead := range []uint32{0, 1, 1 << 20} {
 		if rrs, _, _ := transferOf(t, address, ixfr(server.Zone().Serial()+ahead), nil); len(rrs) != 1 {
 			t.Errorf("an up-to-date secondary that is %d ahead got %d records", ahead, len(rrs))
@@ -247,7 +246,7 @@ func TestIncrementalTransfers(t *testing.T) {
 	}
 }
 
-// apply does what an incremental transfer says (RFC 1995 §4).
+// apply applies an incremental transfer to records (RFC 1995 §4).
 func apply(t *testing.T, held []string, rrs []mdns.RR) []string {
 	t.Helper()
 	adding := true
@@ -270,7 +269,7 @@ func apply(t *testing.T, held []string, rrs []mdns.RR) []string {
 	return held
 }
 
-// TestSignedQueries: a secondary's question for the serial is signed as its transfers are.
+// Secondaries sign their SOA queries as well as their transfers.
 func TestSignedQueries(t *testing.T) {
 	_, address := start(t, serve.Config{Topology: bank(), Transfers: serve.Transfers{Keys: []serve.Key{testKey}}})
 	name, shared := "transfer.", base64.StdEncoding.EncodeToString(secret)

@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// batchSize is how many queries are read, and their replies sent, with one system call each.
+	// batchSize is how many datagrams are read or sent per system call.
 	batchSize = 64
-	// querySize is the largest query over UDP; longer ones are cut, and then malformed.
+	// querySize is the read buffer size. Longer queries are truncated, and so malformed.
 	querySize = 4096
-	// socketBuffer is asked of the system for queries that wait, of a burst.
+	// socketBuffer is requested from the kernel, to absorb bursts.
 	socketBuffer = 1 << 20
-	oobSize      = 128 // of the address that a query was sent to
+	oobSize      = 128 // holds the query's destination address
 )
 
-// packetReader answers the queries of one UDP socket, one after the other; several share a port.
+// packetReader serves one UDP socket sequentially. Several of them share a port.
 type packetReader struct {
 	answerer
 	limiter   *limiter
@@ -32,22 +32,21 @@ type packetReader struct {
 	now       func() time.Time
 	conn      *net.UDPConn
 	packets   *ipv4.PacketConn
-	// anyAddress: the socket takes queries to every address of the machine, and replies must come from the one asked.
+	// anyAddress is true if the socket is bound to all addresses, so that each reply must set its source address.
 	anyAddress bool
 
 	in, out []ipv4.Message
 	replies [][]byte
-	slip    bool // whether the next query over the limit is answered with TC
+	slip    bool // alternates between TC and dropping for rate-limited queries
 }
 
-// newPacketReader prepares a socket for batches.
 func newPacketReader(a answerer, l *limiter, t *transfers, now func() time.Time, conn *net.UDPConn) *packetReader {
 	r := &packetReader{answerer: a, limiter: l, transfers: t, now: now, conn: conn, packets: ipv4.NewPacketConn(conn)}
-	_ = conn.SetReadBuffer(socketBuffer) // as far as the system lets one
+	_ = conn.SetReadBuffer(socketBuffer) // best effort
 	_ = conn.SetWriteBuffer(socketBuffer)
 	if local, ok := conn.LocalAddr().(*net.UDPAddr); ok && local.IP.IsUnspecified() {
 		r.anyAddress = true
-		_ = r.packets.SetControlMessage(ipv4.FlagDst, true) // an IPv6 socket may refuse the one, an IPv4 socket the other
+		_ = r.packets.SetControlMessage(ipv4.FlagDst, true) // either call may fail, depending on the socket's family
 		_ = ipv6.NewPacketConn(conn).SetControlMessage(ipv6.FlagDst, true)
 	}
 	r.in, r.out = make([]ipv4.Message, batchSize), make([]ipv4.Message, batchSize)
@@ -65,10 +64,10 @@ func newPacketReader(a answerer, l *limiter, t *transfers, now func() time.Time,
 
 func (r *packetReader) String() string { return "udp " + r.conn.LocalAddr().String() }
 
-// stop ends serve; queries that were read are answered.
+// stop makes serve return after it has answered the current batch.
 func (r *packetReader) stop(context.Context) error { return r.conn.SetReadDeadline(time.Unix(1, 0)) }
 
-// serve answers until stop is called.
+// serve answers queries until stop is called.
 func (r *packetReader) serve() error {
 	defer func() { _ = r.conn.Close() }()
 	for {
@@ -80,13 +79,13 @@ func (r *packetReader) serve() error {
 			return fmt.Errorf("DNS server: listener %s stopped: %w", r, err)
 		case err != nil:
 			r.log.Debug("failed to read DNS queries", "socket", r, "error", err)
-			continue // such as the report of an earlier reply that did not arrive
+			continue // for example, an ICMP error for an earlier reply
 		}
 		r.send(r.answerBatch(r.in[:n]))
 	}
 }
 
-// answerBatch puts the replies to queries into out and tells how many there are.
+// answerBatch stores the replies in r.out and returns their number.
 func (r *packetReader) answerBatch(queries []ipv4.Message) int {
 	now := uint32(r.now().UnixMilli()) //nolint:gosec // the limiter reckons modulo 2^32
 	replies := 0
@@ -126,7 +125,7 @@ func (r *packetReader) answerOne(dst, query []byte, from net.Addr, now uint32) [
 	return dst
 }
 
-// send sends the replies. One that cannot be sent is left out: its query will be asked again.
+// send skips replies that cannot be sent; the client will retry.
 func (r *packetReader) send(count int) {
 	for rest := r.out[:count]; len(rest) > 0; {
 		n, err := r.packets.WriteBatch(rest, 0)
@@ -148,7 +147,7 @@ func addressOf(a net.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// replySource turns what says where a query was sent to into what has the reply come from there.
+// replySource returns a control message that sets the reply's source to the query's destination address.
 func replySource(oob []byte) []byte {
 	var six ipv6.ControlMessage
 	if six.Parse(oob) == nil && six.Dst != nil && six.Dst.To4() == nil {
@@ -159,7 +158,7 @@ func replySource(oob []byte) []byte {
 		return (&ipv4.ControlMessage{Src: four.Dst}).Marshal()
 	}
 	if six.Dst != nil {
-		return (&ipv4.ControlMessage{Src: six.Dst}).Marshal() // an IPv4 query to a socket for both
+		return (&ipv4.ControlMessage{Src: six.Dst}).Marshal() // an IPv4 query on a dual-stack socket
 	}
 	return nil
 }

@@ -8,42 +8,39 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// View is what a Server knows at one moment, consistent in itself: all of it follows from the
-// same reading of the clusters. It is for those that make records true elsewhere (a
-// publisher that follows the clusters) and must not be changed.
+// View is a consistent snapshot of a Server's data, for callers that publish the records elsewhere. It must not be modified.
 type View struct {
 	Topology  *regions.Topology
-	Slots     []regions.ReplicaID // behind the seed names, slot 0 first
-	Ports     []dns.Port          // that have SRV records
-	Endpoints []dns.Endpoint      // the pods of all clusters, as last known, in the order of the sources
-	Names     []dns.Name          // dns.Names of the topology and the slots
-	Records   []dns.RecordSet     // dns.Desired of these, sorted by name and type
-	// Unread are the clusters that were not read by this process, sorted: what Endpoints holds
-	// of them, if anything, is what another run knew (see Restored).
+	Slots     []regions.ReplicaID // the replica of each seed name, in order
+	Ports     []dns.Port          // ports with SRV records
+	Endpoints []dns.Endpoint      // last known pods of all clusters, in source order
+	Names     []dns.Name          // from [dns.Names]
+	Records   []dns.RecordSet     // from [dns.Desired], sorted by name and type
+	// Unread lists the clusters that this process has not synced, sorted. Their endpoints, if any, come from saved state.
 	Unread []string
-	// Restored are those of Unread whose pods come from the last known state, and when they were known.
+	// Restored maps each Unread cluster that has saved pods to their timestamp.
 	Restored map[string]time.Time
-	Serial   uint32 // of the zone with these records
+	Serial   uint32 // SOA serial of these records
 }
 
-// Complete tells whether the cluster's pods were read by this process.
+// Complete reports whether this process has synced every cluster.
 func (v View) Complete() bool { return len(v.Unread) == 0 }
 
-// View is what is known now, and a channel that is closed once something of it changed. It needs no
-// listener: whoever wants no more than watches of all clusters calls New and Run, and this.
+// View returns the current view, and a channel that is closed when it changes. It works without Listen, for callers that only need the
+// watches.
 func (s *Server) View() (View, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.view, s.replaced
 }
 
-// Changed is a channel that is closed at the next change of what View gives. To miss none, use the one that View returns.
+// Changed returns a channel that is closed at the next change of the view. To miss no change, use the channel that View returns.
 func (s *Server) Changed() <-chan struct{} {
 	_, replaced := s.View()
 	return replaced
 }
 
-// show makes the present contents the view; the caller holds mu, or is alone.
+// show replaces the view and wakes its subscribers, if it has changed. The caller holds mu, or is New.
 func (s *Server) show(c Contents) {
 	next := s.zone.view(c)
 	if s.replaced != nil && next.same(s.view) {
@@ -56,7 +53,7 @@ func (s *Server) show(c Contents) {
 	s.replaced = make(chan struct{})
 }
 
-// view is what the zone, which was just updated with them, makes of the contents.
+// view requires that the zone was just updated with c.
 func (z *Zone) view(c Contents) View {
 	current := z.current.Load()
 	v := View{
@@ -71,7 +68,7 @@ func (z *Zone) view(c Contents) View {
 	return v
 }
 
-// same tells whether nobody who looked at the one would do anything else at the other.
+// same reports whether subscribers can ignore the difference between two views.
 func (v View) same(other View) bool {
 	return v.Serial == other.Serial && v.Topology == other.Topology && slices.Equal(v.Slots, other.Slots) &&
 		slices.Equal(v.Unread, other.Unread) && len(v.Restored) == len(other.Restored)

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestView: a server without a listener tells what it knows, whole, and of every change of it.
 func TestView(t *testing.T) {
 	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
 	euw1.down.Store(true)

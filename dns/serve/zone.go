@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Zone answers queries for the names of one deployment. Queries read a snapshot
-// without a lock; Update replaces it whole.
+// Zone answers queries for one deployment. Queries read a snapshot without locking, and Update replaces it atomically.
 type Zone struct {
 	now     func() time.Time
 	seed    maphash.Seed
@@ -18,11 +17,10 @@ type Zone struct {
 	current atomic.Pointer[snapshot]
 }
 
-// NewZone is a zone with its first contents. The serial starts at now's Unix time and
-// never goes back, so that it stays monotonic over restarts.
+// NewZone returns a zone whose serial starts at the current Unix time, which keeps it monotonic across restarts.
 func NewZone(c Contents, now func() time.Time) *Zone { return newZone(c, now, nil) }
 
-// newZone begins with a serial after that of a former run, where it is known.
+// newZone starts with a serial greater than minSerial, if that is not nil.
 func newZone(c Contents, now func() time.Time, after *uint32) *Zone {
 	z := &Zone{now: now, seed: maphash.MakeSeed()}
 	first := newSnapshot(c)
@@ -34,8 +32,7 @@ func newZone(c Contents, now func() time.Time, after *uint32) *Zone {
 	return z
 }
 
-// Update replaces the contents; queries that begin after it returned see them. The
-// serial moves if and only if the records do. It reports whether they did.
+// Update replaces the contents for subsequent queries. It reports whether the records changed; only then does the serial increase.
 func (z *Zone) Update(c Contents) bool {
 	z.writing.Lock()
 	defer z.writing.Unlock()
@@ -53,14 +50,13 @@ func (z *Zone) Update(c Contents) bool {
 	return changed
 }
 
-// Records are the records of the deployment served now, sorted by name and type.
+// Records returns the deployment's current records, sorted by name and type.
 func (z *Zone) Records() []dns.RecordSet { return z.current.Load().records }
 
-// Serial is the serial of the SOA served now.
+// Serial returns the current SOA serial.
 func (z *Zone) Serial() uint32 { return z.current.Load().serial }
 
-// nextSerial is a serial after prev: the Unix time, or one more than prev where that
-// is not after it (RFC 1982 serial number arithmetic, so it wraps).
+// nextSerial returns the Unix time if it is after prev, and otherwise prev+1, in serial number arithmetic (RFC 1982).
 func nextSerial(prev uint32, now time.Time) uint32 {
 	clock := uint32(now.Unix()) //nolint:gosec // seconds modulo 2^32 are what serial arithmetic wants
 	if serialLess(prev, clock) {
@@ -69,8 +65,7 @@ func nextSerial(prev uint32, now time.Time) uint32 {
 	return prev + 1
 }
 
-// serialLess tells whether serial a comes before b (RFC 1982 §3.2). Serials half
-// the circle apart, for which the RFC defines no order, are not less either way.
+// serialLess reports whether a precedes b (RFC 1982 §3.2). Serials exactly 2^31 apart have no defined order, so neither is less.
 func serialLess(a, b uint32) bool {
 	ahead := b - a
 	return ahead != 0 && ahead < 1<<31

@@ -22,7 +22,7 @@ func TestSerialArithmetic(t *testing.T) {
 		{4294967295, 1, true},
 		{0, 4294967295, false},
 		{0, 1<<31 - 1, true},
-		{0, 1 << 31, false}, // undefined by the RFC: less neither way
+		{0, 1 << 31, false}, // undefined in RFC 1982: neither is less
 		{1 << 31, 0, false},
 	}
 	for _, test := range tests {
@@ -32,7 +32,6 @@ func TestSerialArithmetic(t *testing.T) {
 	}
 }
 
-// TestSerialIsMonotonic: every next serial is after the one before, wherever the clock stands.
 func TestSerialIsMonotonic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		serial := rapid.Uint32().Draw(t, "serial")
@@ -46,7 +45,6 @@ func TestSerialIsMonotonic(t *testing.T) {
 	})
 }
 
-// TestSerialMovesWithRecords: at a change of records alone, and by the clock where it is ahead.
 func TestSerialMovesWithRecords(t *testing.T) {
 	now := time.Unix(100, 0)
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{

@@ -10,19 +10,17 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// ConflictError is something of others that answers for the deployment's names already, or would lose
-// names of its own to the entry.
+// ConflictError reports existing configuration that already handles the deployment's names, or whose names the entry would shadow.
 type ConflictError struct {
-	Where string // which text
+	Where string // the object and key
 	Line  int
 	Why   string
 }
 
-// Error names the line.
+// Error returns the location and the reason.
 func (e *ConflictError) Error() string { return fmt.Sprintf("%s, line %d: %s", e.Where, e.Line, e.Why) }
 
-// answers are the plugins that have answers of their own, and from which argument on they name zones.
-// (CoreDNS 1.15, plugin/*/README.md.)
+// answers maps each plugin that serves its own records to the index of its first zone argument (CoreDNS 1.15, plugin/*/README.md).
 func answers() map[string]int {
 	return map[string]int{
 		"kubernetes": 0, "multicluster": 0, "k8s_external": 0, "etcd": 0, "secondary": 0, "auto": 0,
@@ -30,17 +28,16 @@ func answers() map[string]int {
 	}
 }
 
-// claim is a zone that somebody serves.
+// claim is a server block, plugin or stub domain that handles a zone.
 type claim struct {
 	zone string
 	line int
 	by   string
-	// holds: it has answers of its own rather than passing questions on.
+	// holds is set if it serves its own records instead of forwarding.
 	holds bool
 }
 
-// conflicts are the claims of a Corefile, other than those of the entry's own fragment, that
-// exclude the entry; notes are what is worth a word.
+// conflicts checks the entry against every server block outside its own fragment. Notes are non-fatal warnings.
 func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) (notes []string, err error) {
 	for _, b := range c.servers() {
 		if own != nil && own.at <= b.at && b.to <= own.to {
@@ -60,7 +57,6 @@ func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) 
 	return notes, err
 }
 
-// judge holds claims against the entry.
 func (e Entry) judge(where string, claims []claim) (notes []string, problems []error) {
 	for _, k := range claims {
 		if why, note := e.against(k); why != "" {
@@ -72,7 +68,7 @@ func (e Entry) judge(where string, claims []claim) (notes []string, problems []e
 	return notes, problems
 }
 
-// claims are the zones of one server block and of the plugins in it. Blocks of other ports claim nothing.
+// claims returns the zones of a server block and its plugins. It ignores blocks on other ports.
 func (c *corefile) claims(b block, port string) []claim {
 	var zones []string
 	var out []claim
@@ -86,7 +82,7 @@ func (c *corefile) claims(b block, port string) []claim {
 		k := claim{zone: z.name, line: key.line, by: "the server block \"" + key.text + "\""}
 		k.holds = z.name != "." && slices.ContainsFunc(directives, func(d directive) bool {
 			first, holds := answers()[d.name]
-			return holds && len(d.args) <= first // for the zones of the block
+			return holds && len(d.args) <= first // without zone arguments, it serves the block's zones
 		})
 		out = append(out, k)
 	}
@@ -110,7 +106,7 @@ func (c *corefile) claims(b block, port string) []claim {
 	return out
 }
 
-// zoneIn is the zone in an argument: the plugins of hosted zones have more in it (ZONE:ID, RESOURCE_GROUP:ZONE, ZONE:PROJECT:NAME).
+// zoneIn parses the arguments of the cloud DNS plugins: ZONE:ID, RESOURCE_GROUP:ZONE and ZONE:PROJECT:NAME.
 func zoneIn(plugin, arg string) string {
 	switch plugin {
 	case "route53", "clouddns":
@@ -124,7 +120,7 @@ func zoneIn(plugin, arg string) string {
 
 func portOf(port string) string { return cmp.Or(port, "53") }
 
-// against holds a claim against the entry: why they exclude one another, or what to say of it.
+// against returns why a handler conflicts with the entry, or else an optional note.
 func (e Entry) against(k claim) (why, note string) {
 	names := []string{e.Zone}
 	for _, d := range e.Domains {

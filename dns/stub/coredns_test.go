@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestDelegationInCoreDNS: the zone goes to the authority once the Corefile is read again, and comes
-// back when the entry is taken out; loop does not see a loop; nothing else changes.
+// After a reload, CoreDNS forwards the zone without triggering the loop plugin. Removing the entry restores the Corefile.
 func TestDelegationInCoreDNS(t *testing.T) {
 	t.Parallel()
 	coreDNS(t)
@@ -45,7 +44,7 @@ func TestDelegationInCoreDNS(t *testing.T) {
 	}
 }
 
-// TestChainInCoreDNS: three clusters that all call themselves cluster.local know one another's replicas and the seeds.
+// Three clusters that all use cluster.local resolve each other's replicas and seeds.
 func TestChainInCoreDNS(t *testing.T) {
 	t.Parallel()
 	coreDNS(t)
@@ -70,7 +69,7 @@ func TestChainInCoreDNS(t *testing.T) {
 	for _, p := range clusters {
 		for i, other := range clusters {
 			first, second := fmt.Sprintf("10.%d.0.1", i+1), fmt.Sprintf("10.%d.0.2", i+1)
-			for range 2 { // from the cache, too
+			for range 2 { // the second answer is cached
 				if m := p.answers("bank-0."+other.name+".bank.db.example.com.", mdns.TypeA, "NOERROR "+first); m != nil &&
 					!m.Authoritative {
 					t.Errorf("%s: %s is answered without authority", p.name, other.name)
@@ -94,8 +93,8 @@ func TestChainInCoreDNS(t *testing.T) {
 	}
 }
 
-// TestLoopsAreBounded: CoreDNS's own plugin loop does not find a circle over two clusters, since it only looks at the
-// root zone, and neither can whoever writes the entry of one. The entry bounds how many questions one of them becomes.
+// The loop plugin checks only the root zone, so neither it nor quorate detects a loop across two clusters. max_concurrent limits the
+// damage.
 func TestLoopsAreBounded(t *testing.T) {
 	t.Parallel()
 	coreDNS(t)
@@ -127,7 +126,7 @@ func TestLoopsAreBounded(t *testing.T) {
 	}
 }
 
-// TestConflictIsReal: CoreDNS does not start with what is refused as another's zone.
+// CoreDNS does not start with the configuration that Plan refuses.
 func TestConflictIsReal(t *testing.T) {
 	t.Parallel()
 	p := play(t, "use1", 1, "127.0.0.1:1")

@@ -6,31 +6,30 @@ import (
 	"strings"
 )
 
-// corefile is the structure of a Corefile, as far as an entry needs it.
+// corefile is a Corefile, parsed as far as needed to edit a stub entry.
 type corefile struct {
 	data     string
 	tokens   []token
 	blocks   []block
-	imports  []directive // outside of all blocks
+	imports  []directive // top-level imports
 	comments []comment
 	snippets map[string][]directive
 }
 
-// block is one server block, or a snippet.
+// block is a server block or a snippet.
 type block struct {
-	keys       []token // its zones, as written
+	keys       []token // as written
 	directives []directive
 	line       int
-	at, to     int  // byte offsets, from its first key to behind its closing brace
-	braces     bool // without them a block goes to the end of the file
+	at, to     int  // byte offsets, from the first key to after the closing brace
+	braces     bool // without braces, a block extends to the end of the file
 }
 
-// directive is one plugin's line in a block.
 type directive struct {
 	name string
-	args []string // on its first line
+	args []string // only those before any opening brace
 	line int
-	// nested: there is more in braces.
+	// nested is set if the directive has a block of options.
 	nested bool
 }
 
@@ -40,8 +39,7 @@ type parser struct {
 	at int
 }
 
-// parseCorefile understands the blocks of a Corefile. It expands nothing: what an import of
-// a file brings, and what an environment variable holds, is not known here.
+// parseCorefile expands neither file imports nor environment variables.
 func parseCorefile(data string) (*corefile, error) {
 	l, err := lex(data)
 	if err != nil {
@@ -60,7 +58,6 @@ func (p *parser) more() bool { return p.at < len(p.tokens) }
 
 func (p *parser) text() string { return p.tokens[p.at].text }
 
-// newLine tells whether the present token is the first of its line.
 func (p *parser) newLine() bool {
 	return p.at == 0 || p.tokens[p.at-1].ends < p.tokens[p.at].line
 }
@@ -71,7 +68,7 @@ func (p *parser) block() error {
 		return err
 	}
 	if len(b.keys) == 0 && !p.more() {
-		return nil // an import was the last thing
+		return nil // the file ends with an import
 	}
 	if p.more() && p.text() == "{" {
 		if len(b.keys) == 0 {
@@ -90,7 +87,7 @@ func (p *parser) block() error {
 	return nil
 }
 
-// snippetName is what a block of that shape is imported by.
+// snippetName returns the name of a block of the form (name).
 func snippetName(b block) (string, bool) {
 	if len(b.keys) != 1 {
 		return "", false
@@ -102,7 +99,7 @@ func snippetName(b block) (string, bool) {
 	return strings.CutSuffix(name, ")")
 }
 
-// keys reads the zones of a block: to an opening brace, or to the end of a line that ends without a comma.
+// keys reads up to an opening brace, or a line that does not end with a comma.
 func (p *parser) keys(b *block) error {
 	expecting := false
 	for p.more() {
@@ -138,7 +135,6 @@ func (p *parser) keys(b *block) error {
 	return nil
 }
 
-// line takes the tokens of the present line as one directive.
 func (p *parser) line() directive {
 	d := directive{name: p.text(), line: p.tokens[p.at].line}
 	for p.at++; p.more() && !p.newLine(); p.at++ {
@@ -170,7 +166,7 @@ func (p *parser) directives(b *block) error {
 	return nil
 }
 
-// directive reads a plugin's line and the braces that it opens.
+// directive reads a plugin's line and its nested block.
 func (p *parser) directive() (directive, error) {
 	d := directive{name: p.text(), line: p.tokens[p.at].line}
 	depth := 0
@@ -194,15 +190,15 @@ func (p *parser) directive() (directive, error) {
 	return d, nil
 }
 
-// servers are the blocks that are no snippets.
+// servers excludes snippets.
 func (c *corefile) servers() []block {
 	return slices.DeleteFunc(slices.Clone(c.blocks), func(b block) bool { _, snippet := snippetName(b); return snippet })
 }
 
-// expanded are a block's directives, those of the snippets that it imports in their place.
+// expanded returns a block's directives with imported snippets inlined.
 func (c *corefile) expanded(b block) []directive { return c.expand(b.directives, 0) }
 
-// maxImports bounds snippets that import one another, which CoreDNS would refuse.
+// maxImports stops import cycles, which CoreDNS would reject.
 const maxImports = 8
 
 func (c *corefile) expand(directives []directive, depth int) []directive {
@@ -222,7 +218,7 @@ func (c *corefile) expand(directives []directive, depth int) []directive {
 	return out
 }
 
-// openEnded is why nothing can be added behind a text: a block without braces takes in whatever follows.
+// openEnded returns an error if a block without braces would absorb appended text.
 func (c *corefile) openEnded(where string) error {
 	for _, b := range c.blocks {
 		if !b.braces {

@@ -1,10 +1,9 @@
-// Package stub leads a cluster's own DNS to the names of a deployment, by one owned and marked entry in
-// its configuration: CoreDNS's Corefile, the ConfigMap coredns-custom of AKS, the configuration values of the EKS
-// add-on, or the stubDomains of kube-dns. Whatever else stands there is kept byte for byte.
+// Package stub edits the stub domain entry that routes a deployment's DNS zone in a cluster's DNS configuration: the Corefile, AKS's
+// coredns-custom, the EKS add-on's values, or kube-dns's stubDomains. All other bytes are preserved. For other platforms it generates the
+// configuration to apply manually.
 //
-// An entry either sends the deployment's zone to an authority (Delegation), or chains the clusters' DNS
-// servers where nobody runs an authority (Chain): each serves the names of its own replicas and
-// forwards those of the others.
+// An entry either forwards the zone to an authoritative DNS server (Delegation), or chains the clusters' DNS servers (Chain), so that
+// each serves its own replicas and forwards the other names.
 //
-// The package works on bytes alone: it reads no cluster and no disk.
+// Start with Plan. The package does no I/O.
 package stub

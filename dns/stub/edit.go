@@ -7,38 +7,38 @@ import (
 	"strings"
 )
 
-// Edit is what is to be written to one key of one configuration.
+// Edit is a planned change to one key of a configuration.
 type Edit struct {
 	Object, Key     string
 	Before, After   string
-	Existed, Exists bool // the key, before and after
+	Existed, Exists bool // whether the key exists before and after the edit
 	Annotation      Annotation
-	State           State  // before
-	Why             string // of the state; may be empty
+	State           State  // before the edit
+	Why             string // optional explanation of State
 	Notes           []string
-	// Restart: CoreDNS does not look at its Corefile again, for want of plugin reload; its pods have to be restarted.
+	// Restart is set if the CoreDNS pods must be restarted, because the reload plugin is not enabled.
 	Restart bool
-	// Refusal is why the edit must not be made; nil: it may.
+	// Refusal is why the edit must not be made, or nil.
 	Refusal error
 }
 
-// Annotation is one annotation of the ConfigMap, for a configuration in which nothing can be marked.
-type Annotation struct{ Key, Before, After string } // empty values: it is not there
+// Annotation is a change to the ConfigMap annotation that marks an entry in a format without comments.
+type Annotation struct{ Key, Before, After string } // an empty value means absent
 
-// Changes tells whether there is anything to write.
+// Changes reports whether the edit is allowed and changes anything.
 func (e Edit) Changes() bool {
 	return e.Refusal == nil && (e.Existed != e.Exists || e.Before != e.After || e.Annotation.Before != e.Annotation.After)
 }
 
-// EditedError is an entry that another hand has changed.
+// EditedError reports an entry that was modified outside quorate.
 type EditedError struct{ Where, Why string }
 
-// Error says how to go on.
+// Error returns the modification and how to override it.
 func (e *EditedError) Error() string {
 	return fmt.Sprintf("%s: %s; pass --force to overwrite it", e.Where, e.Why)
 }
 
-// refuse keeps the first state that was found, and all refusals.
+// refuse collects refusals and keeps the state of the first.
 func (e *Edit) refuse(state State, err error) {
 	if e.Refusal == nil {
 		e.State, e.Why = state, err.Error()
@@ -48,8 +48,8 @@ func (e *Edit) refuse(state State, err error) {
 	e.Refusal = errors.Join(e.Refusal, err)
 }
 
-// without is the text with the entry taken out, where that may be done. What answers for the names otherwise may be an
-// entry that lost its marks.
+// without removes the entry unless that is refused. If there is no entry, conflicts become notes, because they may be an entry that lost
+// its markers.
 func (e *Edit) without(c *corefile, own *fragment, others error) string {
 	e.anyway()
 	if own == nil && others != nil {
@@ -61,46 +61,46 @@ func (e *Edit) without(c *corefile, own *fragment, others error) string {
 	return c.remove(own)
 }
 
-// anyway is the state for whoever takes the entry out: it does not matter what it was for.
+// anyway is used for removal, where the entry's content does not matter.
 func (e *Edit) anyway() {
 	if e.State == Outdated {
 		e.State, e.Why = Present, ""
 	}
 }
 
-// Part is the entry in the DNS of one cluster, and what would become of it.
+// Part is the planned edit for one cluster.
 type Part struct {
 	Cluster string
 	Flavour Flavour
 	Edit    Edit
-	Silent  error // the cluster gave no answer, so that nothing else is known
+	Silent  error // set if the cluster is unreachable, in which case Edit is unknown
 }
 
-// Changes tells whether something would be written.
+// Changes reports whether anything would be written.
 func (p Part) Changes() bool { return p.Silent == nil && p.Edit.Changes() }
 
-// ByAddOn tells whether an add-on or an operator writes the configuration itself, and would undo what anybody else writes there, or
-// whether it is not in the cluster.
+// ByAddOn reports whether there is a change that quorate cannot write, because an add-on or operator would revert it or the configuration
+// is outside the cluster.
 func (p Part) ByAddOn() bool { return p.Flavour.IsPrinted() && p.Changes() }
 
-// Refused tells whether the entry may not be written or taken out, whoever does it.
+// Refused reports whether the edit is refused.
 func (p Part) Refused() bool { return p.Silent == nil && p.Edit.Refusal != nil }
 
-// Unsettled tells whether the entry does not stand as it should.
+// Unsettled reports whether the cluster is reachable and its entry's state is not Present.
 func (p Part) Unsettled() bool { return p.Silent == nil && p.Edit.State != Present }
 
-// Verdict is whether the entries of several clusters may be written together.
+// Verdict says whether the edits of several clusters can be written together.
 type Verdict string
 
-// The verdicts, the most telling one first.
+// The verdicts, in order of precedence.
 const (
-	AddOnWrites Verdict = "add-on writes" // one of them would be undone by an add-on
-	Refused     Verdict = "refused"       // one of them may not be written
+	AddOnWrites Verdict = "add-on writes" // an edit must be applied manually
+	Refused     Verdict = "refused"       // an edit is refused
 	Writable    Verdict = "writable"
-	Settled     Verdict = "settled" // nothing is to be written
+	Settled     Verdict = "settled" // there is nothing to write
 )
 
-// Judge tells whether the entries may be written together.
+// Judge returns the verdict for the edits of all clusters.
 func Judge(parts []Part) Verdict {
 	switch {
 	case slices.ContainsFunc(parts, Part.ByAddOn):

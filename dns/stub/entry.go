@@ -14,36 +14,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Entry is what the DNS of one cluster is to hold for one deployment.
+// Entry is the stub configuration for one deployment in one cluster's DNS.
 type Entry struct {
 	Deployment string
-	Zone       string // the deployment's, canonical
+	Zone       string // canonical
 	Domains    []Domain
-	hides      bool // what others answer for a zone above may be hidden below Zone
+	hides      bool // Zone may shadow records that are served for a parent zone
 }
 
-// Domain is a part of the zone that is treated alike.
+// Domain is a group of names that are forwarded or rewritten in the same way.
 type Domain struct {
-	Comment string   // what it is, one line; may be empty
-	Names   []string // canonical, without any below another; everything below is meant too
-	// To are the servers that are asked; empty: the cluster itself has the answer, under other names.
+	Comment string   // optional, one line
+	Names   []string // canonical and not nested; each includes its subdomains
+	// To lists the upstream servers. If it is empty, the cluster answers through Rewrites.
 	To []netip.AddrPort
-	// Rewrites turn the names of this domain into those of the cluster's own Services.
+	// Rewrites map the domain's names to the cluster's Service names.
 	Rewrites []Rewrite
 }
 
-// Rewrite is one name, or the names that a regular expression matches, and what the cluster itself
-// calls it, without the cluster's domain: <pod>.<service>.<namespace>.svc.
+// Rewrite maps a name or pattern to a cluster-local name without the cluster domain: <pod>.<service>.<namespace>.svc.
 type Rewrite struct {
 	Exact bool
-	From  string // a canonical name, or a regular expression (RE2) over one
+	From  string // a canonical name, or an RE2 pattern for one
 	To    string
 }
 
-// dnsPort is the port of name servers (RFC 1035 §4.2).
 const dnsPort = 53
 
-// Delegation sends the deployment's zone to its authority.
+// Delegation returns an entry that forwards the deployment's zone to its authoritative DNS servers.
 func Delegation(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
 	if len(servers) == 0 {
 		return Entry{}, errors.New("cannot forward the DNS zone, because no authoritative DNS server is configured for it")
@@ -54,21 +52,20 @@ func Delegation(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
 	}}}, nil
 }
 
-// ChainInput is what chaining follows from.
+// ChainInput is the input of Chain.
 type ChainInput struct {
 	Topology *regions.Topology
-	Slots    []regions.ReplicaID // slot 0 first
-	// Services are the governing Services by pool.
+	Slots    []regions.ReplicaID // the seed replicas, in order
+	// Services maps each pool to its governing Service.
 	Services map[string]string
-	// Servers are where the DNS of each cluster is reached from the others.
+	// Servers maps each cluster to the addresses at which other clusters reach its DNS.
 	Servers map[string][]netip.AddrPort
 }
 
-// Chain is the entry of one cluster where nobody runs an authority: every cluster has a domain of its own below the
-// zone, <cluster>.<zone>, so that clusters that all call themselves cluster.local do not collide. The names of a
-// cluster's own replicas, and of the seeds among them, are turned into those of its Services; all
-// others are forwarded to the DNS of their cluster. A name of the zone itself, of a region with
-// several clusters, and SRV records cannot be had so: no server knows all of them.
+// Chain returns a cluster's entry for use without an authoritative DNS server. Each cluster has the subdomain <cluster>.<zone>, so
+// clusters that all use cluster.local do not collide. Names of local replicas and seeds are rewritten to Service names; others are
+// forwarded to their cluster's DNS. The zone apex, regions with several clusters and SRV records are not served, because no server knows
+// all replicas.
 func Chain(in ChainInput, cluster string) (Entry, error) {
 	t := in.Topology
 	entry := Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}
@@ -89,7 +86,7 @@ func Chain(in ChainInput, cluster string) (Entry, error) {
 	return entry, cmp.Or(problems, in.distinct())
 }
 
-// distinct refuses one address for the DNS of two clusters: one of them would be asked for what the other has.
+// distinct rejects a DNS server address that two clusters share, which would cause a forwarding loop.
 func (in ChainInput) distinct() error {
 	of := map[netip.AddrPort]string{}
 	var problems error
@@ -105,7 +102,7 @@ func (in ChainInput) distinct() error {
 	return problems
 }
 
-// names are those behind which replicas of this cluster alone stand.
+// names returns the names that resolve only to this cluster's replicas.
 func (in ChainInput) names(c regions.Cluster) []string {
 	zone := in.Topology.Spec.DNS.Zone
 	out := []string{dns.ClusterName(zone, c.Name)}
@@ -122,7 +119,6 @@ func (in ChainInput) names(c regions.Cluster) []string {
 	return out
 }
 
-// rewrites are how the cluster itself calls its replicas.
 func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
 	t, zone := in.Topology, in.Topology.Spec.DNS.Zone
 	own := dns.ClusterName(zone, c.Name)
@@ -151,7 +147,7 @@ func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
 		}
 	}
 	if len(services) > 1 {
-		return out, nil // the cluster's name is that of all replicas, which no one Service has
+		return out, nil // no single Service covers all replicas, so the cluster name has no rewrite
 	}
 	for service := range services {
 		for _, name := range in.names(c) {

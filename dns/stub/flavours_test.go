@@ -16,7 +16,7 @@ func TestAKS(t *testing.T) {
 	in := Input{
 		Flavour: AKS, Entry: delegation(t, "10.96.0.53"),
 		Main: Config{Object: "ConfigMap coredns", Data: map[string]string{CorefileKey: custom}},
-		// for the block of everything else
+		// .override keys extend the root zone's block.
 		Custom: Config{
 			Object: "ConfigMap coredns-custom",
 			Data: map[string]string{
@@ -44,13 +44,12 @@ func TestAKS(t *testing.T) {
 	if edit := planned(t, in); edit.State != Foreign || !strings.Contains(edit.Refusal.Error(), "coredns-custom other.server, line 1") {
 		t.Errorf("%+v", edit)
 	}
-	in.Custom.Data = nil // it does not exist
+	in.Custom.Data = nil // the ConfigMap does not exist
 	if edit := planned(t, in); edit.State != Absent || !edit.Changes() {
 		t.Errorf("%+v", edit)
 	}
 }
 
-// TestEKS: the corefile changes, and nothing else does.
 func TestEKS(t *testing.T) {
 	t.Parallel()
 	e := delegation(t, "10.96.0.53")
@@ -113,7 +112,6 @@ func kubeDNSInput(e Entry, data, annotations map[string]string) Input {
 	return Input{Flavour: KubeDNS, Entry: e, Main: Config{Object: "ConfigMap kube-dns", Data: data, Annotations: annotations}}
 }
 
-// TestKubeDNS: foreign keys and their formatting stay; what was added can be taken out again.
 func TestKubeDNS(t *testing.T) {
 	t.Parallel()
 	e := delegation(t, "10.96.0.53", "10.96.0.54")
@@ -151,7 +149,6 @@ func TestKubeDNS(t *testing.T) {
 	}
 }
 
-// A port stands behind the address, but for that of DNS.
 func TestKubeDNSTakesAPort(t *testing.T) {
 	t.Parallel()
 	edit := planned(t, kubeDNSInput(delegation(t, "10.96.0.53:5353", "10.96.0.54", "fd00::53"), nil, nil))
@@ -205,7 +202,6 @@ func TestKubeDNSRefuses(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-kube-dns.golden")
 }
 
-// TestEKSKeepsWhatIsAround: values that people write by hand get the entry's lines, lose them again, and change in nothing else.
 func TestEKSKeepsWhatIsAround(t *testing.T) {
 	t.Parallel()
 	const block = "  .:53 {\n    errors\n  }\n"
@@ -223,7 +219,7 @@ func TestEKSKeepsWhatIsAround(t *testing.T) {
 		if gone.After != text || !strings.Contains(with, "bank.db.example.com") {
 			t.Errorf("%q became %q and then %q", text, with, gone.After)
 		}
-		if len(gone.Notes) != 1 { // that the corefile stays: it may be there for the entry alone
+		if len(gone.Notes) != 1 { // a note that the corefile key remains
 			t.Errorf("notes: %q", gone.Notes)
 		}
 	}
@@ -233,7 +229,6 @@ func TestEKSKeepsWhatIsAround(t *testing.T) {
 	}
 }
 
-// Without plugin reload CoreDNS reads nothing again until its pods are restarted.
 func TestRestart(t *testing.T) {
 	for plugin, restart := range map[string]bool{"    reload\n": false, "    reload 30s 10s\n": false, "    reload 0s\n": true, "": true} {
 		entry, err := Delegation(bank(), []netip.AddrPort{addr("10.0.0.53")})

@@ -10,7 +10,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// TestForeign: what others serve is refused with its line, or said.
+// Each conflict causes a refusal or a note, with its line number.
 func TestForeign(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder

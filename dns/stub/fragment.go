@@ -8,30 +8,30 @@ import (
 	"strings"
 )
 
-// The marks around an owned fragment. Both are whole lines outside of all blocks.
+// The markers around a managed fragment. Each is a whole line outside any block.
 const (
 	beginMark = "# quorate:begin"
 	endMark   = "# quorate:end"
 )
 
-// fragment is an owned part of a Corefile, as found.
+// fragment is the part of a Corefile that quorate owns.
 type fragment struct {
-	at, to int // byte offsets of its lines; to is behind the last line's end, where it has one
+	at, to int // byte offsets, including the last line ending
 	line   int
-	body   string // the lines between the marks, each ended by a line feed
-	hash   string // as its mark says
-	edited string // why it is not as it was written; empty: it is
-	bare   bool   // its marks are gone
+	body   string // the lines between the markers, with line endings
+	hash   string // from the begin marker
+	edited string // empty unless modified outside quorate
+	bare   bool
 }
 
-// digest is of the body, in whichever way its lines end.
+// digest ignores the difference between LF and CRLF.
 func digest(body string) string {
 	const shown = 6
 	sum := sha256.Sum256([]byte(strings.ReplaceAll(body, "\r\n", "\n")))
 	return hex.EncodeToString(sum[:shown])
 }
 
-// markOf takes a comment as a mark of the deployment: its kind, and the rest of its words.
+// markOf returns a marker's kind and remaining words, or "" if the comment is not a marker of this deployment.
 func markOf(c comment, deployment string) (kind string, rest []string) {
 	words := strings.Fields(strings.TrimLeft(strings.TrimSpace(strings.TrimPrefix(c.text, byteOrderMark)), "# \t"))
 	if len(words) < 2 || words[1] != deployment {
@@ -43,8 +43,7 @@ func markOf(c comment, deployment string) (kind string, rest []string) {
 	return "", nil
 }
 
-// find looks for the deployment's fragment; nil where there is none. What is left of one that
-// cannot be told from its surroundings any more is an error.
+// find returns nil if there are no markers, and an error if they are unpaired or misplaced.
 func (c *corefile) find(deployment string) (*fragment, error) {
 	var begin, end *comment
 	var hash []string
@@ -79,7 +78,7 @@ func (c *corefile) find(deployment string) (*fragment, error) {
 	return f, nil
 }
 
-// own is the deployment's fragment, by its marks or by its body; nil where there is none.
+// own finds the deployment's fragment by its markers or else by its body. It returns nil if there is none.
 func (c *corefile) own(deployment, body string) (*fragment, error) {
 	f, err := c.find(deployment)
 	if f == nil && err == nil {
@@ -88,8 +87,8 @@ func (c *corefile) own(deployment, body string) (*fragment, error) {
 	return f, err
 }
 
-// unmarked looks for the blocks of a body that lost their marks: `kubeadm upgrade` writes a Corefile anew where it migrates one
-// (coredns/corefile-migration), with all blocks and without any comment. They are the entry's where they are the same, word for word.
+// unmarked finds blocks with exactly the tokens of body. `kubeadm upgrade` drops all comments, including the markers, when it migrates a
+// Corefile (coredns/corefile-migration).
 func (c *corefile) unmarked(body string) *fragment {
 	own, err := lex(body)
 	if err != nil || len(own.tokens) == 0 {
@@ -108,14 +107,14 @@ func (c *corefile) unmarked(body string) *fragment {
 			f.to = behind + end + 1
 		}
 		alone := (f.at == 0 || c.data[f.at-1] == '\n') && strings.TrimSpace(c.data[behind:f.to]) == ""
-		if alone && !strings.Contains(c.data[f.at:f.to], "#") { // a comment there is somebody's
+		if alone && !strings.Contains(c.data[f.at:f.to], "#") { // a comment there was added by a user
 			return f
 		}
 	}
 	return nil
 }
 
-// changed is why a fragment is not as it was written.
+// changed returns "" if the fragment is unmodified.
 func (f *fragment) changed(begin, end, deployment string) string {
 	switch {
 	case begin != fmt.Sprintf("%s %s %s", beginMark, deployment, f.hash), end != fmt.Sprintf("%s %s", endMark, deployment):
@@ -126,7 +125,6 @@ func (f *fragment) changed(begin, end, deployment string) string {
 	return ""
 }
 
-// outside tells a comment that is in no block.
 func (c *corefile) outside(m *comment) bool {
 	for _, b := range c.blocks {
 		if b.at < m.to && m.at < b.to {
@@ -136,14 +134,13 @@ func (c *corefile) outside(m *comment) bool {
 	return true
 }
 
-// written is the fragment's text for a body, with the line ends of the file and without the last one.
+// written wraps body in markers, using the given line ending and omitting the final one.
 func written(deployment, body, newline string) string {
 	text := fmt.Sprintf("%s %s %s\n%s%s %s", beginMark, deployment, digest(body), body, endMark, deployment)
 	return strings.ReplaceAll(text, "\n", newline)
 }
 
-// newlineOf is how the last line of a file ends that has an end. It is the last one so that
-// fragments which follow one another end theirs alike.
+// newlineOf uses the last line ending so that consecutive fragments are consistent.
 func newlineOf(data string) string {
 	if i := strings.LastIndexByte(data, '\n'); i > 0 && data[i-1] == '\r' {
 		return "\r\n"
@@ -151,8 +148,8 @@ func newlineOf(data string) string {
 	return "\n"
 }
 
-// insert puts the body into the file: in the place of the present fragment, or at the end. Where the file's last
-// line has no end, neither has the fragment's, so that taking it out gives the very bytes back.
+// insert replaces the existing fragment or appends one. A missing final newline is preserved, so that removal restores the original
+// bytes.
 func (c *corefile) insert(deployment, body string, present *fragment) string {
 	if present != nil {
 		newline := newlineOf(c.data[present.at:present.to])
@@ -170,10 +167,9 @@ func (c *corefile) insert(deployment, body string, present *fragment) string {
 	return c.data + newline + text
 }
 
-// remove takes the fragment out.
 func (c *corefile) remove(f *fragment) string {
 	before, after := c.data[:f.at], c.data[f.to:]
-	if !strings.HasSuffix(c.data[f.at:f.to], "\n") { // the line end before it is its own
+	if !strings.HasSuffix(c.data[f.at:f.to], "\n") { // the preceding line ending was added with the fragment
 		before = strings.TrimSuffix(before, newlineOf(c.data[f.at:f.to]))
 	}
 	return before + after

@@ -9,23 +9,20 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Host is how the CoreDNS of a cluster is set up, as its Corefile tells.
+// Host holds the settings of a Corefile that a stub entry must match.
 type Host struct {
-	// Port is that of the server block for the root zone, as written; empty: it names none.
+	// Port is the root zone's port as written, or empty.
 	Port string
-	// Bind are the addresses and interfaces that it listens on; empty: on all.
+	// Bind lists the addresses and interfaces to listen on. Empty means all.
 	Bind []string
-	// Domain is the cluster's domain.
+	// Domain is the cluster domain.
 	Domain string
 }
 
-// defaultDomain is what clusters call themselves unless somebody chose otherwise.
 const defaultDomain = "cluster.local."
 
-// host is an error where it cannot be told at which port and addresses questions come in: an entry elsewhere would
-// be asked by nobody, or keep CoreDNS from starting.
-//
-// Several blocks for the root zone at one port listen on addresses of their own; the entry is for all of these.
+// host fails if the listen port or addresses cannot be determined: an entry with other values would get no queries, or stop CoreDNS from
+// starting. If several root zone blocks share a port, the entry binds to all of their addresses.
 func (c *corefile) host() (Host, error) {
 	out := Host{Domain: c.domain()}
 	var unknown error
@@ -65,7 +62,7 @@ func (c *corefile) host() (Host, error) {
 	return out, unknown
 }
 
-// bound are the addresses and interfaces that a block listens on; none: on all.
+// bound returns nil if the block listens on all addresses.
 func (c *corefile) bound(b block) ([]string, error) {
 	var out []string
 	for _, d := range c.expanded(b) {
@@ -82,7 +79,7 @@ func (c *corefile) bound(b block) ([]string, error) {
 	return out, nil
 }
 
-// reloads tells whether CoreDNS looks at its Corefile again: some block has plugin reload, with an interval that does not turn it off.
+// reloads reports whether a block has the reload plugin with a non-zero interval.
 func (c *corefile) reloads() bool {
 	for _, b := range c.servers() {
 		for _, d := range c.expanded(b) {
@@ -94,7 +91,7 @@ func (c *corefile) reloads() bool {
 	return false
 }
 
-// domain is what the cluster calls itself: the first zone of plugin kubernetes that is not for addresses.
+// domain returns the first zone of the kubernetes plugin that is not a reverse zone.
 func (c *corefile) domain() string {
 	for _, b := range c.servers() {
 		for _, d := range c.expanded(b) {
@@ -102,7 +99,7 @@ func (c *corefile) domain() string {
 				continue
 			}
 			zones := d.args
-			if len(zones) == 0 { // those of the block
+			if len(zones) == 0 { // defaults to the block's zones
 				for _, key := range b.keys {
 					zones = append(zones, key.text)
 				}
@@ -110,7 +107,7 @@ func (c *corefile) domain() string {
 			for _, text := range zones {
 				switch z := zoneOf(text); {
 				case z.unknown:
-					return text // the variable holds for the entry, too
+					return text // CoreDNS also expands the variable in the entry
 				case z.name != "" && z.name != "." && !dns.Within(z.name, "arpa."):
 					return z.name
 				}
@@ -120,7 +117,6 @@ func (c *corefile) domain() string {
 	return defaultDomain
 }
 
-// port is the number behind Port.
 func (h Host) port() uint16 {
 	n, err := strconv.ParseUint(h.Port, 10, 16)
 	if err != nil {
@@ -129,7 +125,7 @@ func (h Host) port() uint16 {
 	return uint16(n)
 }
 
-// self is an address at which this CoreDNS answers from within its own pod.
+// self returns an address at which CoreDNS can query itself.
 func (h Host) self() netip.AddrPort {
 	for _, b := range h.Bind {
 		if address, err := netip.ParseAddr(b); err == nil {
@@ -139,14 +135,13 @@ func (h Host) self() netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), h.port())
 }
 
-// served is one zone of a server block.
 type served struct {
-	name    string // canonical; empty: a reverse zone in CIDR form, or not plain DNS
+	name    string // canonical; empty for a CIDR zone or a transport other than plain DNS
 	port    string // as written
-	unknown bool   // it holds an environment variable
+	unknown bool
 }
 
-// zoneOf takes a key of a server block apart (coredns, core/dnsserver/address.go).
+// zoneOf follows coredns, core/dnsserver/address.go.
 func zoneOf(key string) served {
 	if strings.Contains(key, "{$") || strings.Contains(key, "{%") {
 		return served{unknown: true}
@@ -170,8 +165,8 @@ func zoneOf(key string) served {
 	return served{name: dns.Canonical(name), port: port}
 }
 
-// ClusterDomain is what a cluster calls itself, as the Corefile of its CoreDNS says, without a final dot; empty where it does not
-// tell, or takes it from the environment.
+// ClusterDomain returns a Corefile's cluster domain without the trailing dot. It returns "" if the Corefile is empty or invalid, or takes
+// the domain from the environment.
 func ClusterDomain(text string) string {
 	c, err := parseCorefile(text)
 	if err != nil || len(c.blocks) == 0 {

@@ -8,7 +8,6 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// TestAKSHeedsTheCorefile: what the Corefile itself says of the zone stands in the way of an entry in coredns-custom, too.
 func TestAKSHeedsTheCorefile(t *testing.T) {
 	t.Parallel()
 	in := Input{
@@ -24,7 +23,7 @@ func TestAKSHeedsTheCorefile(t *testing.T) {
 	}
 }
 
-// TestAKSReadsAllAsOne: a block without braces takes in what stands in the next key, and CoreDNS would not start for "Unknown directive".
+// The block would absorb the next key, and CoreDNS would fail with "Unknown directive".
 func TestAKSReadsAllAsOne(t *testing.T) {
 	t.Parallel()
 	in := Input{
@@ -38,7 +37,7 @@ func TestAKSReadsAllAsOne(t *testing.T) {
 	}
 }
 
-// TestEntryThatNobodyReads: a ConfigMap coredns-custom matters where the Corefile imports it, and a comment imports nothing.
+// A commented-out import does not count.
 func TestEntryThatNobodyReads(t *testing.T) {
 	t.Parallel()
 	commented := strings.Replace(custom, "import custom/*.server", "# import custom/*.server", 1)
@@ -56,8 +55,7 @@ func TestEntryThatNobodyReads(t *testing.T) {
 	}
 }
 
-// TestTwiceInOneCluster: the entry stands in coredns-custom, which the Corefile imports; a second one in the Corefile
-// would keep CoreDNS from starting.
+// With an entry in coredns-custom, a second one in the Corefile would stop CoreDNS from starting.
 func TestTwiceInOneCluster(t *testing.T) {
 	t.Parallel()
 	in := Input{
@@ -77,8 +75,7 @@ func TestTwiceInOneCluster(t *testing.T) {
 	}
 }
 
-// TestHiddenByForce: a company's own names above the zone are no part of it; whoever knows that may say so. A block of
-// the zone itself stays refused.
+// A block for the zone itself is still refused.
 func TestHiddenByForce(t *testing.T) {
 	t.Parallel()
 	above := kubeadm + "example.com:53 {\n  hosts {\n    10.0.0.1 www.example.com\n    fallthrough\n  }\n  forward . 10.0.0.2\n}\n"
@@ -96,7 +93,6 @@ func TestHiddenByForce(t *testing.T) {
 	}
 }
 
-// TestSnippetsOfSnippets: what stands in the way stands in a snippet that another snippet imports.
 func TestSnippetsOfSnippets(t *testing.T) {
 	t.Parallel()
 	text := "(inner) {\n  forward bank.db.example.com 10.9.9.9\n}\n(outer) {\n  import inner\n}\n" +
@@ -108,8 +104,7 @@ func TestSnippetsOfSnippets(t *testing.T) {
 	}
 }
 
-// TestClusterOfTwoPools: no one Service stands for all replicas of a cluster with two pools, so its own name is not
-// turned into that of one.
+// No single Service covers all replicas of the cluster.
 func TestClusterOfTwoPools(t *testing.T) {
 	t.Parallel()
 	in := chainInput()
@@ -134,8 +129,7 @@ func TestClusterOfTwoPools(t *testing.T) {
 	}
 }
 
-// TestMarksLost: a migration of the Corefile keeps the blocks and drops all comments, as `kubeadm upgrade` does by
-// coredns/corefile-migration.
+// `kubeadm upgrade` keeps the blocks but drops all comments (coredns/corefile-migration).
 func TestMarksLost(t *testing.T) {
 	t.Parallel()
 	chain, err := Chain(chainInput(), "use1")

@@ -13,33 +13,31 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// stubAnnotation marks, on the ConfigMap, the stubDomains entry of a deployment: JSON has no comments.
+// stubAnnotation marks a deployment's stubDomains entry on the ConfigMap, because JSON has no comments.
 const stubAnnotation = "quorate.dev/stub-domain."
 
-// stubNote is the annotation's value.
 type stubNote struct {
 	Zone string `json:"zone"`
 	Hash string `json:"hash"`
-	// Made tells that there was no stubDomains at all before.
+	// Made is set if quorate created the stubDomains key.
 	Made bool `json:"made,omitempty"`
 }
 
-// pair is one member of a JSON object, with where it stands.
 type pair struct {
 	key             string
 	value           json.RawMessage
-	at, valueAt, to int // byte offsets: of the key, of the value, behind the value
+	at, valueAt, to int // byte offsets
 }
 
-// object is a JSON object whose members can be replaced in place.
+// object edits the members of a JSON object and preserves its formatting.
 type object struct {
 	text  string
-	open  int // behind the opening brace
-	close int // of the closing brace
+	open  int // offset after the opening brace
+	close int // offset of the closing brace
 	pairs []pair
 }
 
-// parseObject reads one JSON object and nothing behind it.
+// parseObject rejects duplicate keys and trailing data.
 func parseObject(text string) (*object, error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	first, err := d.Token()
@@ -56,7 +54,7 @@ func parseObject(text string) (*object, error) {
 			return nil, jsonError(text, d, err)
 		}
 		p := pair{to: int(d.InputOffset())}
-		p.key, _ = key.(string) // what else a key may be, the decoder refuses
+		p.key, _ = key.(string) // the decoder rejects non-string keys
 		p.at = o.end()
 		p.at += strings.IndexByte(text[p.at:], '"')
 		if err := d.Decode(&p.value); err != nil {
@@ -84,7 +82,7 @@ func jsonError(text string, d *json.Decoder, err error) error {
 	return &SyntaxError{Line: line, Why: "invalid JSON: " + err.Error()}
 }
 
-// end is behind the last member, or behind the opening brace.
+// end returns the offset after the last member, or after the opening brace.
 func (o *object) end() int {
 	if n := len(o.pairs); n > 0 {
 		return o.pairs[n-1].to
@@ -92,7 +90,7 @@ func (o *object) end() int {
 	return o.open
 }
 
-// index is where a member stands; -1 where there is none. No zone is called "".
+// index returns -1 if the key is missing or empty.
 func (o *object) index(key string) int {
 	if key == "" {
 		return -1
@@ -100,7 +98,7 @@ func (o *object) index(key string) int {
 	return slices.IndexFunc(o.pairs, func(p pair) bool { return p.key == key })
 }
 
-// set replaces a member's value, or adds a member behind the last one as the first one was written.
+// set replaces a member's value, or appends a member with the indentation of the first.
 func (o *object) set(key, value string) string {
 	if i := o.index(key); i >= 0 {
 		p := o.pairs[i]
@@ -113,7 +111,7 @@ func (o *object) set(key, value string) string {
 	return o.text[:o.end()] + member + o.text[o.end():]
 }
 
-// remove takes a member out, with the comma and the space that parted it from the one before.
+// remove also removes the separating comma and white space.
 func (o *object) remove(key string) string {
 	i := o.index(key)
 	switch {
@@ -132,12 +130,12 @@ func quoted(s string) string {
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
 	if e.Encode(s) != nil {
-		return `""` // no string fails
+		return `""` // encoding a string never fails
 	}
 	return strings.TrimSuffix(out.String(), "\n")
 }
 
-// planStubDomains edits the stubDomains of kube-dns, which know a zone and the addresses of its servers, and no more.
+// planStubDomains edits kube-dns's stubDomains, which can only map zones to server addresses.
 func (in Input) planStubDomains() (Edit, error) {
 	text, existed := in.Main.Data[StubDomainsKey]
 	edit := Edit{
@@ -155,7 +153,7 @@ func (in Input) planStubDomains() (Edit, error) {
 	}
 	var note stubNote
 	if edit.Annotation.Before != "" && json.Unmarshal([]byte(edit.Annotation.Before), &note) != nil {
-		note = stubNote{Zone: "?"} // it was edited
+		note = stubNote{Zone: "?"} // the annotation was modified
 	}
 	in.stubState(&edit, o, note)
 	if edit.Refusal != nil {
@@ -167,8 +165,8 @@ func (in Input) planStubDomains() (Edit, error) {
 	return edit, in.addStub(&edit, o, note)
 }
 
-// stubValue is what stubDomains hold for the entry's zone. A port follows an IPv4 address alone: dnsmasq does not understand the
-// brackets of an IPv6 address (kubernetes/dns, pkg/dns/config/config.go and pkg/dnsmasq/nanny.go).
+// stubValue returns the JSON list of upstream servers. Only IPv4 addresses can have a port, because dnsmasq does not accept bracketed
+// IPv6 addresses (kubernetes/dns, pkg/dns/config/config.go and pkg/dnsmasq/nanny.go).
 func (in Input) stubValue() (string, error) {
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
 		return "", errors.New("--chain does not work here, because kube-dns cannot rewrite names. Omit --chain to forward the zone to " +
@@ -185,7 +183,7 @@ func (in Input) stubValue() (string, error) {
 	return "[" + strings.Join(addresses, ", ") + "]", nil
 }
 
-// stubState finds the state, and what forbids the edit.
+// stubState sets the edit's state and refusals.
 func (in Input) stubState(edit *Edit, o *object, note stubNote) {
 	where := in.Main.Object + " " + StubDomainsKey
 	zone := bare(in.Entry.Zone)

@@ -7,13 +7,13 @@ import (
 	"unicode/utf8"
 )
 
-// SyntaxError is a place in a configuration that cannot be understood, or not be added to safely.
+// SyntaxError reports configuration that cannot be parsed or safely extended.
 type SyntaxError struct {
-	Line int // 1-based; 0: of the whole text
+	Line int // 1-based; 0 for the whole text
 	Why  string
 }
 
-// Error begins with the line.
+// Error returns the line and the reason.
 func (e *SyntaxError) Error() string {
 	if e.Line == 0 {
 		return e.Why
@@ -21,25 +21,23 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Why)
 }
 
-// token is one word of a Corefile.
 type token struct {
 	text string
-	line int // 1-based, of its first character
-	ends int // line of its last character
-	at   int // byte offset of its first character, of the quotes where it has them
-	to   int // byte offset behind it
+	line int // 1-based
+	ends int
+	at   int // byte offset, including any opening quote
+	to   int // exclusive
 }
 
-// comment is a comment that stands alone on its line.
+// comment is a comment on its own line.
 type comment struct {
-	text   string // without the line's end
+	text   string // without the line ending
 	line   int
-	at, to int // byte offsets of the whole line, with its end
+	at, to int // byte offsets of the whole line, including its ending
 }
 
-// lexer takes a Corefile apart as CoreDNS does (coredns/caddy, caddyfile/lexer.go): words are parted by white space;
-// a word that begins with a double quote goes to the next one, over lines, and \" stands for a quote in it; # begins a
-// comment anywhere outside quotes, which ends with the line, or, when it was glued to a word, with the next white space.
+// lexer tokenises like CoreDNS (coredns/caddy, caddyfile/lexer.go). White space separates words. A double-quoted string can span lines
+// and contain \". Outside quotes, # starts a comment that runs to the end of the line or, within a word, to the next white space.
 type lexer struct {
 	data     string
 	at, line int
@@ -75,7 +73,7 @@ func lex(data string) (*lexer, error) {
 	return l, nil
 }
 
-// comment goes to the end of the line. No word is open here.
+// comment skips to the end of the line, and records the comment if it is alone on the line.
 func (l *lexer) comment() {
 	start := strings.LastIndexByte(l.data[:l.at], '\n') + 1
 	alone := true
@@ -120,7 +118,7 @@ func (l *lexer) quoted() error {
 	return &SyntaxError{Line: t.line, Why: "unterminated quoted string"}
 }
 
-// word goes to the next white space. A carriage return is no white space within it, and left out.
+// word reads up to the next white space, dropping carriage returns.
 func (l *lexer) word() {
 	t := token{line: l.line, ends: l.line, at: l.at}
 	var text []byte

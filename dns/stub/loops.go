@@ -7,14 +7,13 @@ import (
 	"slices"
 )
 
-// LoopError is an entry by which a question would come back to where it was asked.
+// LoopError reports an entry that would create a forwarding loop.
 type LoopError struct{ Why string }
 
-// Error says how.
+// Error describes the loop.
 func (e *LoopError) Error() string { return e.Why }
 
-// itself refuses to forward a domain to the very server that the entry is for; own are its addresses, the
-// cluster's Service for DNS among them.
+// itself rejects forwarding to the cluster's own DNS server. own lists its addresses, including its Service's.
 func (e Entry) itself(h Host, own []netip.AddrPort) error {
 	var problems error
 	for _, d := range e.Domains {
@@ -29,7 +28,7 @@ func (e Entry) itself(h Host, own []netip.AddrPort) error {
 	return problems
 }
 
-// within are notes on servers at a loopback address: there the DNS server finds what runs beside it in its own pod, and nobody else.
+// within warns about loopback upstreams, which are reachable only inside the DNS pod.
 func (e Entry) within() []string {
 	var out []string
 	for _, d := range e.Domains {
@@ -43,8 +42,7 @@ func (e Entry) within() []string {
 	return out
 }
 
-// ParseServer reads the address of a name server: an IP address, with a port where it is not 53 (an
-// IPv6 address then stands in brackets).
+// ParseServer parses an IP address with an optional port, which defaults to 53. An IPv6 address with a port needs brackets.
 func ParseServer(text string) (netip.AddrPort, error) {
 	if address, err := netip.ParseAddr(text); err == nil {
 		return netip.AddrPortFrom(address.Unmap(), dnsPort), nil

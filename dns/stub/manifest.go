@@ -13,19 +13,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// File is what people keep of a cluster's DNS: a Corefile, or the manifest of the ConfigMap that holds it, in YAML or JSON, alone, among
-// other objects or in a list.
+// File is a Corefile, or a YAML or JSON manifest that contains its ConfigMap, possibly among other objects or in a List.
 type File struct {
 	Corefile string
 	text     string
-	value    *yaml.Node // of the key Corefile; nil: the text is the Corefile itself
+	value    *yaml.Node // the Corefile key's value; nil if text is a plain Corefile
 }
 
-// manifestField is what every manifest has, and no Corefile outside of a comment.
+// manifestField distinguishes a manifest from a Corefile.
 var manifestField = regexp.MustCompile(`(?m)^[^#\n]*\bapiVersion["']?[ \t]*:`)
 
-// ReadFile finds the Corefile in a text. The name of the ConfigMap matters where the text has several with one; it may be empty. A Corefile
-// without any block is what a failed export leaves: with an entry alone, a cluster would have no other names.
+// ReadFile finds the Corefile in text. The optional configMap selects among several ConfigMaps. An empty Corefile is rejected as a failed
+// export: with only the stub entry, the cluster would resolve no other names.
 func ReadFile(text, configMap string) (File, error) {
 	file := File{Corefile: text, text: text}
 	if manifestField.MatchString(text) {
@@ -79,7 +78,7 @@ func explainYAML(err error, text string) error {
 	return err
 }
 
-// With is the text with another Corefile in the same place; no other byte changes.
+// With returns the file's text with the Corefile replaced and all other bytes preserved.
 func (f File) With(corefile string) (string, error) {
 	switch {
 	case f.value == nil:
@@ -100,7 +99,7 @@ func (f File) With(corefile string) (string, error) {
 	return out, nil
 }
 
-// documentsOf are all documents of a YAML text, of which JSON is a part. Places in them are those of the whole text.
+// documentsOf also accepts JSON. Node positions are relative to the whole text.
 func documentsOf(text string) ([]*yaml.Node, error) {
 	var out []*yaml.Node
 	d := yaml.NewDecoder(strings.NewReader(text))
@@ -116,7 +115,7 @@ func documentsOf(text string) ([]*yaml.Node, error) {
 	}
 }
 
-// objectsOf are the objects of documents, those of lists in their place.
+// objectsOf returns the objects in the documents, expanding Lists.
 func objectsOf(nodes []*yaml.Node) []*yaml.Node {
 	var out []*yaml.Node
 	for _, n := range nodes {
@@ -135,7 +134,7 @@ func objectsOf(nodes []*yaml.Node) []*yaml.Node {
 	return out
 }
 
-// nodeAt is what stands at a path of keys; nil where nothing does.
+// nodeAt returns nil if the path does not exist.
 func nodeAt(n *yaml.Node, path ...string) *yaml.Node {
 	for _, key := range path {
 		if _, n = member(n, key); n == nil {
@@ -145,7 +144,7 @@ func nodeAt(n *yaml.Node, path ...string) *yaml.Node {
 	return n
 }
 
-// member is a key of a mapping, and its value; nil where there is none.
+// member returns nil if the key does not exist.
 func member(n *yaml.Node, name string) (key, value *yaml.Node) {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == name {
@@ -162,7 +161,7 @@ func textAt(n *yaml.Node, path ...string) string {
 	return ""
 }
 
-// differsOnlyAt reads both texts and compares all but the value that was set.
+// differsOnlyAt parses both texts and reports whether the given node's new value is the only difference.
 func differsOnlyAt(before, after string, at *yaml.Node, value string) bool {
 	old, err := documentsOf(before)
 	edited, failed := documentsOf(after)
@@ -181,7 +180,7 @@ func differsOnlyAt(before, after string, at *yaml.Node, value string) bool {
 	})
 }
 
-// nodesOf are the nodes and all within them, in their order.
+// nodesOf returns the nodes and their descendants in document order.
 func nodesOf(nodes []*yaml.Node) []*yaml.Node {
 	var out []*yaml.Node
 	for _, n := range nodes {
@@ -190,9 +189,8 @@ func nodesOf(nodes []*yaml.Node) []*yaml.Node {
 	return out
 }
 
-// setScalar replaces a value of a YAML text in its place; false where that cannot be done in the way in which it is
-// written. What stands in a literal block is replaced line by line, so that its head, its indentation and what follows
-// stay as they are.
+// setScalar replaces a YAML value in place, or returns false if its style does not allow that. A literal block keeps its header and
+// indentation.
 func setScalar(text string, value *yaml.Node, to string) (string, bool) {
 	lines := strings.SplitAfter(text, "\n")
 	switch {
@@ -216,11 +214,11 @@ func setBlock(lines []string, value *yaml.Node, to string) string {
 			block[i] = margin + line
 		}
 	}
-	last := lines[end-1][len(strings.TrimRight(lines[end-1], "\r\n")):] // a file may end without a line's end
+	last := lines[end-1][len(strings.TrimRight(lines[end-1], "\r\n")):] // the file may have no final newline
 	return strings.Join(lines[:value.Line], "") + strings.Join(block, newline) + last + strings.Join(lines[end:], "")
 }
 
-// setQuoted writes the value as JSON does, which is YAML as well.
+// setQuoted writes the value as a JSON string, which is also valid YAML.
 func setQuoted(text string, lines []string, value *yaml.Node, to string) (string, bool) {
 	line := []rune(strings.TrimPrefix(lines[value.Line-1], byteOrderMark))
 	at := len(strings.Join(lines[:value.Line], "")) - len(string(line[min(value.Column-1, len(line)):]))
@@ -239,5 +237,4 @@ func setQuoted(text string, lines []string, value *yaml.Node, to string) (string
 	return "", false
 }
 
-// linesOf are the lines of a text, without their ends.
 func linesOf(text string) []string { return strings.Split(strings.TrimSuffix(text, "\n"), "\n") }

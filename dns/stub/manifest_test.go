@@ -9,13 +9,11 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// indented are a text's lines as they stand in a block of YAML.
 func indented(margin, text string) string {
 	return margin + strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\n"+margin) + "\n"
 }
 
-// TestManifest: a Corefile within the manifest of its ConfigMap, as people write and export it. The entry comes into
-// its place, can be taken out again, and nothing else changes.
+// Adding and removing the entry restores the manifest byte for byte, in every supported layout.
 func TestManifest(t *testing.T) {
 	t.Parallel()
 	const head = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: coredns # ours\n  namespace: kube-system\n"

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// operatorServer is one member of spec.servers of OpenShift's dns.operator/default.
+// operatorServer is an item of spec.servers in dns.operator/default.
 type operatorServer struct {
 	Name          string          `yaml:"name"`
 	Zones         []string        `yaml:"zones"`
@@ -21,10 +21,10 @@ type operatorForward struct {
 	Upstreams []string `yaml:"upstreams"`
 }
 
-// planOperator says what the DNS operator of OpenShift has to be given (docs.openshift.com, "Using DNS forwarding"): it writes
-// the Corefile itself, with a block for each server of its resource (openshift/cluster-dns-operator, controller_dns_configmap.go).
+// planOperator generates the configuration for OpenShift's DNS operator (docs.openshift.com, "Using DNS forwarding"). The operator writes
+// the Corefile, with one block per server (openshift/cluster-dns-operator, controller_dns_configmap.go).
 func (in Input) planOperator() (Edit, error) {
-	name := "quorate-" + digest(in.Entry.Deployment)[:6] // a service name of RFC 6335 §5.1 has 15 characters at most
+	name := "quorate-" + digest(in.Entry.Deployment)[:6] // service names have at most 15 characters (RFC 6335 §5.1)
 	edit := Edit{Object: "dns.operator/default", Key: "spec.servers", State: Absent}
 	if chained := len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0; chained && !in.Remove {
 		edit.refuse(Absent, errors.New("--chain does not work here, because the OpenShift DNS operator cannot rewrite names. Omit "+
@@ -58,7 +58,7 @@ func (in Input) planOperator() (Edit, error) {
 	return edit, err
 }
 
-// operatorForwards are the servers to which the operator's Corefile sends the zone; nil where it has no block for it.
+// operatorForwards returns the zone's upstream servers in the operator's Corefile, or nil if the zone has no block.
 func (in Input) operatorForwards() ([]string, error) {
 	where := in.Main.Object + " " + CorefileKey
 	c, err := parseIn(where, in.Main.Data[CorefileKey])
@@ -73,7 +73,7 @@ func (in Input) operatorForwards() ([]string, error) {
 	return nil, nil
 }
 
-// forwards are the servers to which a block sends all questions.
+// forwards returns the servers of a block's `forward .` directives.
 func (c *corefile) forwards(b block) []string {
 	out := []string{}
 	for _, d := range c.expanded(b) {

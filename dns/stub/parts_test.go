@@ -6,7 +6,6 @@ import (
 	"testing"
 )
 
-// What is true of clusters together.
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	present := Part{Cluster: "a", Flavour: Corefile, Edit: Edit{State: Present, Existed: true, Exists: true, Before: "x", After: "x"}}
@@ -18,7 +17,7 @@ func TestJudge(t *testing.T) {
 		name               string
 		parts              []Part
 		want               Verdict
-		refused, unsettled string // clusters
+		refused, unsettled string // cluster names
 	}{
 		{"all present", []Part{present, silent}, Settled, "", ""},
 		{"one is to be written", []Part{present, absent}, Writable, "", "b"},

@@ -9,32 +9,31 @@ import (
 	"strings"
 )
 
-// Flavour is which configuration a cluster's DNS takes an entry in.
+// Flavour is a type of cluster DNS configuration.
 type Flavour string
 
 // The flavours.
 const (
 	Corefile Flavour = "corefile" // ConfigMap coredns, key Corefile (kubeadm and most others)
-	// ConfigMap coredns-custom, a key of the deployment's own (learn.microsoft.com, "Customize CoreDNS with Azure
-	// Kubernetes Service")
+	// AKS uses a per-deployment key in ConfigMap coredns-custom (learn.microsoft.com, "Customize CoreDNS with Azure Kubernetes Service").
 	AKS Flavour = "aks"
-	// the add-on's configuration values, as text (docs.aws.amazon.com, "Managing the CoreDNS Amazon EKS add-on")
+	// EKS uses the add-on's configuration values (docs.aws.amazon.com, "Managing the CoreDNS Amazon EKS add-on").
 	EKS     Flavour = "eks"
 	KubeDNS Flavour = "kube-dns" // ConfigMap kube-dns, key stubDomains (cloud.google.com, "Using kube-dns")
 	// DNSOperator is OpenShift's resource dns.operator/default (docs.openshift.com, "Using DNS forwarding").
 	DNSOperator Flavour = "openshift"
-	// CloudDNS is a forwarding zone of Cloud DNS, for clusters of GKE whose ConfigMap kube-dns is Google's (Autopilot).
+	// CloudDNS is a Cloud DNS forwarding zone, for GKE Autopilot, where Google manages ConfigMap kube-dns.
 	CloudDNS Flavour = "cloud-dns"
 	// Route53 is a Route 53 Resolver forwarding rule, for EKS Auto Mode, whose nodes do not read ConfigMap coredns.
 	Route53 Flavour = "route53"
 )
 
-// Flavours are all of them.
+// Flavours returns all flavours.
 func Flavours() []Flavour {
 	return []Flavour{Corefile, AKS, EKS, KubeDNS, DNSOperator, CloudDNS, Route53}
 }
 
-// IsPrinted tells that people carry the configuration to where it belongs: something else writes it into the cluster, or it is not there.
+// IsPrinted reports whether quorate only prints the configuration, because another controller manages it or it is outside the cluster.
 func (f Flavour) IsPrinted() bool {
 	return f == EKS || f == DNSOperator || f == CloudDNS || f == Route53
 }
@@ -43,54 +42,53 @@ func (f Flavour) IsPrinted() bool {
 const (
 	CorefileKey    = "Corefile"
 	StubDomainsKey = "stubDomains"
-	// ValuesKey is no ConfigMap's: it holds the add-on's configuration values.
+	// ValuesKey is a pseudo-key for the EKS add-on's configuration values.
 	ValuesKey = "configurationValues"
 )
 
-// State is how an entry stands in a configuration.
+// State is the state of an entry in a configuration.
 type State string
 
 // The states.
 const (
-	Present  State = "present"  // as it should be
-	Absent   State = "absent"   // never made, or taken out, as by an upgrade of an add-on
-	Outdated State = "outdated" // as quorate wrote it, and something else is wanted now
-	Edited   State = "edited"   // changed by another hand
-	Foreign  State = "foreign"  // something of others stands in its way
-	// Unseen is a configuration outside of the cluster, which does not show it.
+	Present  State = "present"  // up to date
+	Absent   State = "absent"   // never added, or removed, for example by an add-on upgrade
+	Outdated State = "outdated" // unmodified, but different from the desired entry
+	Edited   State = "edited"   // modified outside quorate
+	Foreign  State = "foreign"  // conflicts with other configuration
+	// Unseen means that the configuration is outside the cluster.
 	Unseen State = "unseen"
-	// Unreadable is a configuration that cannot be understood, so that nothing may be added to it.
+	// Unreadable means that the configuration cannot be parsed, so it cannot be edited.
 	Unreadable State = "unreadable"
 )
 
-// Config is one ConfigMap, or what stands in for one.
+// Config is a ConfigMap or equivalent configuration.
 type Config struct {
-	Object      string            // what to call it
-	Data        map[string]string // nil: it does not exist
+	Object      string            // display name
+	Data        map[string]string // nil if it does not exist
 	Annotations map[string]string
 }
 
-// Input is what an edit follows from.
+// Input is the input of Plan.
 type Input struct {
 	Flavour Flavour
 	Entry   Entry
-	// Main is the ConfigMap of CoreDNS or kube-dns. For EKS it holds ValuesKey, and CorefileKey where
-	// the live Corefile is known: values that have none begin with that.
+	// Main is the ConfigMap of CoreDNS or kube-dns. For EKS it holds ValuesKey and, if known, the live Corefile under CorefileKey, which
+	// is the starting point if the values have none.
 	Main Config
 	// Custom is AKS's coredns-custom.
 	Custom Config
-	// Around is what else answers the cluster's pods.
+	// Around describes the cluster's other DNS components.
 	Around Surroundings
-	// Own are the addresses of the cluster's own DNS.
+	// Own lists the addresses of the cluster's own DNS.
 	Own []netip.AddrPort
-	// Remove takes the entry out.
+	// Remove removes the entry instead of adding it.
 	Remove bool
-	// Force overwrites what was changed by another hand within the entry, and hides what others answer for a zone above.
+	// Force overwrites external edits to the entry, and allows shadowing records of a parent zone.
 	Force bool
 }
 
-// Plan is the edit that puts the entry into a configuration, or takes it out. An error is of a
-// configuration that cannot be understood.
+// Plan returns the edit that adds or removes the entry. An error means that the configuration is missing or cannot be parsed.
 func Plan(in Input) (Edit, error) {
 	in.Entry.hides = in.Force
 	edit, err := in.plan()
@@ -126,8 +124,7 @@ func (in Input) plan() (Edit, error) {
 	return Edit{}, fmt.Errorf("unknown cluster DNS flavour %q", in.Flavour)
 }
 
-// Detect tells the flavour from what is there: coredns is the ConfigMap of that name with its labels, kubeDNS tells
-// whether there is one of kube-dns.
+// Detect detects the flavour from ConfigMap coredns, its labels, and whether ConfigMap kube-dns exists.
 func Detect(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, error) {
 	text, exists := coredns.Data[CorefileKey]
 	switch {
@@ -144,10 +141,10 @@ func Detect(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, er
 		"Specify the ConfigMap with --config-map, or the type of cluster DNS with --flavour")
 }
 
-// customServers is what the Corefile of AKS imports outside of its blocks, as do those of k3s and Gardener.
+// customServers is the top-level import in the Corefiles of AKS, k3s and Gardener.
 const customServers = "custom/*.server"
 
-// importsCustom tells whether a Corefile reads the keys of coredns-custom; one that cannot be understood does not.
+// importsCustom reports whether a valid Corefile imports the server keys of coredns-custom.
 func importsCustom(text string) bool {
 	c, err := parseCorefile(text)
 	return err == nil && slices.ContainsFunc(c.imports, func(d directive) bool {
@@ -155,7 +152,7 @@ func importsCustom(text string) bool {
 	})
 }
 
-// planKey edits the text of one key, in a CoreDNS whose Corefile is main's.
+// planKey edits one key of config. main holds the Corefile that CoreDNS loads.
 func (in Input) planKey(config Config, key string, main Config) (Edit, error) {
 	text, existed := config.Data[key]
 	edit := Edit{Object: config.Object, Key: key, Before: text, Existed: existed}
@@ -175,13 +172,13 @@ func (in Input) planKey(config Config, key string, main Config) (Edit, error) {
 	}
 	after, err := in.planText(&edit, config.Object+" "+key, text, host)
 	edit.After, edit.Exists = after, existed
-	if in.Flavour == AKS { // the key is the entry's alone
+	if in.Flavour == AKS { // the key contains only the entry
 		edit.Exists = after != ""
 	}
 	return edit, err
 }
 
-// others looks for conflicts in the texts beside the one that is edited, which CoreDNS reads as one with it.
+// others checks for conflicts in the other texts that CoreDNS loads together with the edited one.
 func (in Input) others(edit *Edit, main *corefile, h Host) error {
 	imported := importsCustom(main.data)
 	var problems error
@@ -221,7 +218,7 @@ func parseIn(where, text string) (*corefile, error) {
 	return c, nil
 }
 
-// host reads the Corefile that the entry is for. How it listens does not matter for taking the entry out.
+// host ignores errors in the listen settings when the entry is being removed.
 func (in Input) host(where, text string) (*corefile, Host, error) {
 	c, err := parseIn(where, text)
 	if err != nil {
@@ -234,7 +231,7 @@ func (in Input) host(where, text string) (*corefile, Host, error) {
 	return c, h, nil
 }
 
-// planText edits the text of a Corefile, or a part of one, and finds its state.
+// planText edits a Corefile or an imported part of one, and sets the edit's state.
 func (in Input) planText(edit *Edit, where, text string, h Host) (string, error) {
 	c, err := parseIn(where, text)
 	if err != nil {
@@ -284,7 +281,7 @@ func stateOf(own *fragment, body string) (State, string) {
 	return Present, ""
 }
 
-// check reads the result again: a fragment that is not found in it as it was meant must not be written.
+// check parses the result and checks that it contains the intended fragment.
 func (in Input) check(where, after, body string) error {
 	c, err := parseIn(where, after)
 	if err != nil {

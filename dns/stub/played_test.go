@@ -20,7 +20,6 @@ import (
 	nameservers "quorate.dev/quorate/dns/dnstest/servers"
 )
 
-// coreDNS is the program that plays the DNS of each cluster.
 func coreDNS(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("QUORATE_COREDNS")
@@ -30,16 +29,16 @@ func coreDNS(t *testing.T) string {
 	return path
 }
 
-// played is a cluster that calls itself cluster.local, like all of them.
+// played is a real CoreDNS that simulates the DNS of a cluster with the domain cluster.local.
 type played struct {
 	t       *testing.T
 	name    string
 	address string // 127.0.0.1:port
-	file    string // its Corefile
+	file    string // path of the Corefile
 	said    *dnstest.Log
 }
 
-// clusterZone is what the kubernetes plugin would answer in a cluster of two replicas.
+// clusterZone has the records that the kubernetes plugin would serve for two replicas.
 const clusterZone = `$ORIGIN cluster.local.
 @ 5 IN SOA ns.dns hostmaster 1 7200 1800 86400 5
 @ 5 IN NS ns.dns
@@ -50,7 +49,7 @@ bank.db.svc 5 IN A 10.%[1]d.0.1
 bank.db.svc 5 IN A 10.%[1]d.0.2
 `
 
-// freePort is a port that was free for both UDP and TCP a moment ago.
+// freePort returns a port that is currently free for UDP and TCP.
 func freePort(t *testing.T) string {
 	t.Helper()
 	_, port, err := net.SplitHostPort(nameservers.FreeAddress(t))
@@ -60,8 +59,8 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// play starts a CoreDNS with kubeadm's plugins; the zone file stands in for plugin kubernetes, which needs an API server.
-// upstream answers what is outside of all.
+// play writes a Corefile with kubeadm's plugins. A zone file replaces the kubernetes plugin, which needs an API server. Other queries go
+// to upstream.
 func play(t *testing.T, name string, number int, upstream string) *played {
 	t.Helper()
 	dir := t.TempDir()
@@ -97,7 +96,7 @@ func (p *played) read() string {
 	return string(data)
 }
 
-// start runs it until the test ends.
+// start runs CoreDNS until the test ends.
 func (p *played) start() {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -118,7 +117,6 @@ func (p *played) start() {
 	}
 }
 
-// ask asks once.
 func (p *played) ask(name string, kind uint16) (*mdns.Msg, string) {
 	m := new(mdns.Msg)
 	m.SetQuestion(mdns.Fqdn(name), kind)
@@ -139,7 +137,7 @@ func (p *played) ask(name string, kind uint16) (*mdns.Msg, string) {
 	return in, strings.Join(out, " ")
 }
 
-// answers waits until the cluster's DNS gives this answer: it starts, and reloads its Corefile, in its own time.
+// answers polls, because CoreDNS starts and reloads asynchronously.
 func (p *played) answers(name string, kind uint16, want string) *mdns.Msg {
 	p.t.Helper()
 	var got string
@@ -155,7 +153,7 @@ func (p *played) answers(name string, kind uint16, want string) *mdns.Msg {
 
 func (p *played) server() netip.AddrPort { return netip.MustParseAddrPort(p.address) }
 
-// edit changes its Corefile as the command would.
+// edit adds or removes the entry in the Corefile.
 func (p *played) edit(e Entry, remove bool) Edit {
 	p.t.Helper()
 	in := corefileInput(p.read(), e)
@@ -168,7 +166,7 @@ func (p *played) edit(e Entry, remove bool) Edit {
 	return edit
 }
 
-// authority answers for a zone, and refuses what is outside.
+// authority serves one zone and refuses other queries.
 func authority(t *testing.T, zone string) netip.AddrPort {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -191,12 +189,12 @@ func authority(t *testing.T, zone string) netip.AddrPort {
 		default:
 			m.Authoritative, m.Rcode = true, mdns.RcodeNameError
 		}
-		_ = w.WriteMsg(m) // the test sees a lost answer
+		_ = w.WriteMsg(m) // a lost answer fails the test
 	})}
 	ended := make(chan error, 1)
 	go func() { ended <- server.ActivateAndServe() }()
 	t.Cleanup(func() {
-		_ = server.Shutdown() // it may have failed before
+		_ = server.Shutdown() // it may already have failed
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// seeds are texts for the fuzz tests and pieces for the property.
+// seeds returns inputs for the fuzz and property tests.
 func seeds() []string {
 	return []string{
 		"", kubeadm, custom, strings.ReplaceAll(kubeadm, "\n", "\r\n"), strings.TrimSuffix(kubeadm, "\n"), byteOrderMark + kubeadm,
@@ -18,7 +18,7 @@ func seeds() []string {
 	}
 }
 
-// insertAndRemove holds for every text that can be read: twice is once, and what was inserted comes out to the byte.
+// insertAndRemove checks that insertion is idempotent and that removal restores the original bytes.
 func insertAndRemove(t interface{ Fatalf(string, ...any) }, text string, e, other Entry) {
 	edit, err := Plan(corefileInput(text, e))
 	if err != nil || edit.Refusal != nil || edit.State != Absent {
@@ -30,7 +30,7 @@ func insertAndRemove(t interface{ Fatalf(string, ...any) }, text string, e, othe
 	}
 	both, err := Plan(corefileInput(edit.After, other))
 	if err != nil || both.Refusal != nil {
-		return // its zone is somebody's
+		return // the second zone has a conflict
 	}
 	for _, order := range [][]Entry{{e, other}, {other, e}} {
 		left := both.After

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// body is the entry as server blocks, in a Corefile of that host. The same entry gives the same bytes.
+// body renders the entry deterministically.
 func (e Entry) body(h Host) string {
 	var out strings.Builder
 	for i, d := range e.Domains {
@@ -30,18 +30,14 @@ func (e Entry) body(h Host) string {
 	return out.String()
 }
 
-// cacheSeconds bounds how old an answer of another server may be, and how long a denial lasts: a name that does not exist
-// yet may exist in a moment.
+// cacheSeconds limits the caching of positive and negative answers. A missing name may be created at any moment.
 const cacheSeconds = 5
 
-// atOnce bounds the questions that are under way, as kubeadm does for all others. Where an address is not the server
-// that it was taken for and leads back here, which cannot always be seen, one question would go round thousands of
-// times, and take the memory of CoreDNS.
+// atOnce matches kubeadm's default. It stops an undetected forwarding loop from exhausting the memory of CoreDNS.
 const atOnce = 1000
 
-// own writes the part of a domain that the cluster answers itself: the names are rewritten, and asked for anew at this same
-// CoreDNS, whose other blocks know them. A name that no rule rewrites does not exist; were it
-// forwarded like the others it would come back here for ever.
+// own rewrites the domain's names and sends them back to the same CoreDNS, whose other blocks resolve them. Names that match no rule get
+// NXDOMAIN, because forwarding them would loop.
 func (d Domain) own(out *strings.Builder, h Host) {
 	for _, r := range d.Rewrites {
 		kind := "regex"
@@ -54,7 +50,7 @@ func (d Domain) own(out *strings.Builder, h Host) {
 	fmt.Fprintf(out, "    forward . %s\n}\n", h.self())
 }
 
-// keys are a block's zones as the host's own root block writes its.
+// keys writes the port in the same way as the root zone's block.
 func keys(names []string, h Host) []string {
 	out := make([]string, 0, len(names))
 	for _, name := range names {
@@ -67,7 +63,7 @@ func keys(names []string, h Host) []string {
 	return out
 }
 
-// servers are addresses as CoreDNS writes them: without the port where it is 53.
+// servers omits the default port.
 func servers(to []netip.AddrPort) string {
 	out := make([]string, 0, len(to))
 	for _, server := range to {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// kubeadm is the Corefile that kubeadm 1.34 writes.
+// kubeadm is the default of kubeadm 1.34.
 const kubeadm = `.:53 {
     errors
     health {
@@ -38,7 +38,6 @@ const kubeadm = `.:53 {
 }
 `
 
-// custom is the Corefile of AKS.
 var custom = strings.Replace(kubeadm, "    loadbalance\n}\n", "    loadbalance\n    import "+
 	"custom/*.override\n}\nimport custom/*.server\n", 1)
 
@@ -50,7 +49,7 @@ func addr(text string) netip.AddrPort {
 	return server
 }
 
-// bank is a deployment of two clusters in one region each and one of two clusters.
+// bank has two regions with one cluster each, and one with two.
 func bank() *regions.Topology {
 	cluster := func(name string) regions.Cluster {
 		return regions.Cluster{Name: name, Namespace: "db", Replicas: 2}
@@ -140,7 +139,6 @@ func TestChainRefuses(t *testing.T) {
 	}
 }
 
-// TestStates: what is found, and what is then done.
 func TestStates(t *testing.T) {
 	t.Parallel()
 	e := delegation(t, "10.96.0.53")
@@ -164,7 +162,7 @@ func TestStates(t *testing.T) {
 	} {
 		in := corefileInput(test.text, e)
 		edit, err := Plan(in)
-		if name == "beside another deployment" { // its end mark is still bank's: neither can be told
+		if name == "beside another deployment" { // the end marker still names bank, so it is unpaired
 			if err == nil {
 				t.Errorf("%s: a stray marker caused no error", name)
 			}
@@ -181,7 +179,7 @@ func TestStates(t *testing.T) {
 			t.Errorf("%s, forced: %s\n%s", name, forced.State, forced.After)
 		}
 	}
-	// What others serve is seen behind the entry, too.
+	// Conflicts after the entry are also detected.
 	if edit := planned(t, corefileInput(present+"bank.db.example.com:53 {\n    whoami\n}\n", e)); edit.State != Foreign || edit.Changes() {
 		t.Errorf("a block behind the entry: %+v", edit)
 	}
@@ -213,11 +211,10 @@ func TestDetect(t *testing.T) {
 	}
 }
 
-// TestHost: the entry listens where the block for everything else does, and turns names into those of the cluster's own domain.
 func TestHost(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder
-	for _, test := range []struct{ text, want string }{ // want: empty where it cannot be told
+	for _, test := range []struct{ text, want string }{ // want is empty if an error is expected
 		{".:5353 {\n bind 169.254.20.10\n kubernetes Corp.Local\n}\n", "5353 [169.254.20.10] corp.local."},
 		{".:53 {\n bind 10.0.0.1\n bind 10.0.0.2 10.0.0.3\n}\n", "53 [10.0.0.1 10.0.0.2 10.0.0.3] cluster.local."},
 		{". {\n bind 10.0.0.1\n}\n.:53 {\n bind 10.0.0.2 10.0.0.1\n}\n.:54 {\n bind 10.0.0.3\n}\n", " [10.0.0.1 10.0.0.2] cluster.local."},

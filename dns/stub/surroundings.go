@@ -11,26 +11,26 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Surroundings are what of a cluster decides where its pods' questions go, beside the configuration that takes an entry.
+// Surroundings describes the other components that affect how a cluster's pods resolve names.
 type Surroundings struct {
-	// Cache is the ConfigMap of NodeLocal DNSCache, which answers on every node first; without Data: there is none.
+	// Cache is the ConfigMap of NodeLocal DNSCache. Its Data is nil if there is none.
 	Cache Config
-	// GKE tells a cluster of Google, and Autopilot that Google alone configures its DNS.
+	// GKE is set for GKE clusters, and Autopilot if only Google can configure their DNS.
 	GKE, Autopilot bool
-	// LocalDNS tells that nodes run AKS LocalDNS, which answers there first.
+	// LocalDNS is set if the nodes run AKS LocalDNS.
 	LocalDNS bool
 	// EKSAutoMode is set if the cluster has EKS Auto Mode nodes, which run their own CoreDNS.
 	EKSAutoMode bool
 }
 
-// CacheNames are what the ConfigMap of NodeLocal DNSCache is called (kubernetes/kubernetes, cluster/addons/dns/nodelocaldns; kubespray).
+// CacheNames returns the names used by kubernetes/kubernetes (cluster/addons/dns/nodelocaldns) and kubespray.
 func CacheNames() []string { return []string{"node-local-dns", "nodelocaldns"} }
 
-// HasCache tells whether NodeLocal DNSCache has a Corefile of its own here.
+// HasCache reports whether the cluster has a NodeLocal DNSCache Corefile.
 func (s Surroundings) HasCache() bool { return s.Cache.Data[CorefileKey] != "" }
 
-// CloudDNS tells that pods ask Cloud DNS for GKE: the cache then listens at its own address alone, and not at that of kube-dns
-// (cloud.google.com, "About Cloud DNS for GKE", known issues).
+// CloudDNS reports whether pods use Cloud DNS for GKE. The cache then binds only its own address, not that of kube-dns (cloud.google.com,
+// "About Cloud DNS for GKE", known issues).
 func (s Surroundings) CloudDNS() bool {
 	if s.Autopilot {
 		return true
@@ -47,7 +47,7 @@ func (s Surroundings) CloudDNS() bool {
 	return true
 }
 
-// Program is what answers the pods, for people.
+// Program names the DNS software that answers the pods' queries.
 func (s Surroundings) Program(f Flavour) string {
 	name := map[Flavour]string{
 		Corefile: "CoreDNS", AKS: "CoreDNS with the ConfigMap coredns-custom", EKS: "CoreDNS as an EKS add-on", KubeDNS: "kube-dns",
@@ -66,7 +66,7 @@ func (s Surroundings) Program(f Flavour) string {
 	return name
 }
 
-// notes say what else an entry needs, or why it needs nothing else.
+// notes explains any additional setup that the entry needs.
 func (s Surroundings) notes(f Flavour, e Entry) []string {
 	var out []string
 	if f == KubeDNS && s.HasCache() {
@@ -90,12 +90,12 @@ func (s Surroundings) notes(f Flavour, e Entry) []string {
 	return out
 }
 
-// forwardingNeeds are what a forwarding zone of Cloud DNS takes (cloud.google.com, "Cloud DNS zones overview", forwarding targets).
+// forwardingNeeds lists the requirements of a forwarding zone (cloud.google.com, "Cloud DNS zones overview", forwarding targets).
 const forwardingNeeds = "Cloud DNS cannot reach a ClusterIP, so expose an in-cluster DNS server with an internal load balancer. The DNS " +
 	"server must accept queries from 35.199.192.0/19 on port 53"
 
-// localDNSBlock is the server block of LocalDNS for the entry's zone (learn.microsoft.com, "Configure LocalDNS in Azure Kubernetes
-// Service"). Stale answers are given only where CoreDNS does not answer.
+// localDNSBlock returns the LocalDNS settings for the entry's zone (learn.microsoft.com, "Configure LocalDNS in Azure Kubernetes
+// Service"). Stale answers are served only if CoreDNS is unreachable.
 func localDNSBlock(e Entry) string {
 	block, err := json.Marshal(struct {
 		QueryLogging       string `json:"queryLogging"`
@@ -108,13 +108,13 @@ func localDNSBlock(e Entry) string {
 		ServeStale         string `json:"serveStale"`
 	}{"Error", "PreferUDP", "ClusterCoreDNS", "Sequential", atOnce, cacheSeconds, 3600, "Verify"})
 	if err != nil {
-		return "" // no text and no number fails
+		return "" // encoding strings and integers never fails
 	}
 	return quoted(bare(e.Zone)) + ": " + string(block)
 }
 
-// planForwardingZone is the command that makes Cloud DNS send the zone to its authority, where Google keeps the ConfigMap of
-// kube-dns to itself (cloud.google.com, "About Cloud DNS for GKE", custom stub domains). The cluster does not show whether there is one.
+// planForwardingZone generates the command that creates a forwarding zone, for clusters where Google manages ConfigMap kube-dns
+// (cloud.google.com, "About Cloud DNS for GKE", custom stub domains). The cluster does not show whether the zone exists.
 func (in Input) planForwardingZone() (Edit, error) {
 	zone := "quorate-" + in.Entry.Deployment
 	edit := Edit{Object: "Cloud DNS", Key: "managed zone " + zone, State: Unseen}
@@ -148,8 +148,8 @@ func forwardingTargets(e Entry) (string, error) {
 	return strings.ReplaceAll(servers(e.Domains[0].To), " ", ","), nil
 }
 
-// PlanCache is the edit of NodeLocal DNSCache's own Corefile, which sends only the names of the cluster to CoreDNS, and all others past
-// it. No edit is needed, with a note that says why, where it sends everything there.
+// PlanCache edits the Corefile of NodeLocal DNSCache, which normally bypasses CoreDNS for names outside the cluster domain. If it
+// forwards all queries to CoreDNS, needed is false and the edit has only a note.
 func PlanCache(in Input) (edit Edit, needed bool, err error) {
 	cache, err := parseIn(in.Around.Cache.Object+" "+CorefileKey, in.Around.Cache.Data[CorefileKey])
 	if err != nil {
@@ -168,7 +168,7 @@ func PlanCache(in Input) (edit Edit, needed bool, err error) {
 	return edit, true, err
 }
 
-// passesOn tells whether a cache asks the same servers for all names as for those of the cluster.
+// passesOn reports whether the root zone has the same upstream servers as the cluster domain.
 func (c *corefile) passesOn(domain string) bool {
 	to := map[string][]string{}
 	for _, b := range c.servers() {

@@ -8,8 +8,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// nodeCache is the Corefile of NodeLocal DNSCache as Kubernetes has it, listening on these addresses and asking these
-// servers for other names.
+// nodeCache returns the upstream Corefile of NodeLocal DNSCache, with the given bind addresses and root zone upstream.
 func nodeCache(bind, others string) Config {
 	block := func(zone, to string) string {
 		return zone + ":53 {\n    errors\n    cache 30\n    reload\n    loop\n    bind " + bind + "\n    forward . " + to +
@@ -20,7 +19,7 @@ func nodeCache(bind, others string) Config {
 	return Config{Object: "ConfigMap node-local-dns", Data: map[string]string{CorefileKey: text}}
 }
 
-// TestPlanCache: the cache on the nodes needs an entry of its own unless it asks CoreDNS for everything.
+// The cache needs its own entry unless it forwards all queries to CoreDNS.
 func TestPlanCache(t *testing.T) {
 	t.Parallel()
 	in := corefileInput(kubeadm, delegation(t, "10.0.0.53"))
@@ -40,7 +39,6 @@ func TestPlanCache(t *testing.T) {
 	}
 }
 
-// TestPlatforms: what is printed for each, and what is said beside it.
 func TestPlatforms(t *testing.T) {
 	t.Parallel()
 	e := delegation(t, "10.0.0.53", "10.0.0.54")

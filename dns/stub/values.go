@@ -12,10 +12,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// corefileValue is the key of the whole Corefile in the configuration values of the EKS add-on.
 const corefileValue = "corefile"
 
-// planValues edits the corefile within the add-on's configuration values, and keeps all else of them.
+// planValues edits the Corefile in the add-on's configuration values and preserves everything else.
 func (in Input) planValues() (Edit, error) {
 	text, existed := in.Main.Data[ValuesKey]
 	edit := Edit{Object: in.Main.Object, Key: ValuesKey, Before: text, After: text, Existed: existed, Exists: existed}
@@ -49,7 +48,6 @@ func (in Input) planValues() (Edit, error) {
 	return edit, err
 }
 
-// corefileOf is the corefile in configuration values.
 func corefileOf(text string) (corefile string, given bool, err error) {
 	values, err := valuesOf(text)
 	if err != nil {
@@ -79,8 +77,7 @@ func valuesOf(text string) (map[string]any, error) {
 	return nil, fmt.Errorf("the configuration values are not valid JSON or YAML: %w", explainYAML(err, text))
 }
 
-// withCorefile sets the corefile: in JSON in the place of its value, in YAML in the place of its lines. What
-// it gives is read again, and must differ in nothing else.
+// withCorefile edits JSON or YAML values in place, then parses the result to verify that nothing else changed.
 func withCorefile(text, corefile string) (string, error) {
 	before, err := valuesOf(text)
 	if err != nil {
@@ -116,12 +113,11 @@ func withCorefile(text, corefile string) (string, error) {
 	return out, nil
 }
 
-// withLines sets the top-level key corefile of YAML, or adds it at the end. What stands in a literal block is replaced line by
-// line, so that its head, its indentation and what follows stay as they are.
+// withLines replaces or appends the top-level corefile key. A literal block keeps its header and indentation.
 func withLines(text, corefile string) (string, error) {
 	documents, err := documentsOf(text)
 	if err != nil {
-		return "", err // it was read before
+		return "", err // unreachable: the text was already parsed
 	}
 	var key, value *yaml.Node
 	for _, n := range documents {
@@ -148,10 +144,10 @@ func withLines(text, corefile string) (string, error) {
 	return strings.Join(lines[:key.Line-1], "") + scalarBlock(corefile) + strings.Join(lines[end:], ""), nil
 }
 
-// commentsOf are all comments of a YAML text, sorted: they may come to stand at another node.
+// commentsOf sorts the words, because an edit can attach a comment to another node.
 func commentsOf(text string) []string {
 	var out []string
-	documents, _ := documentsOf(text) // what cannot be read is refused for that
+	documents, _ := documentsOf(text) // invalid YAML is rejected elsewhere
 	for _, n := range nodesOf(documents) {
 		out = append(out, strings.Fields(n.HeadComment+" "+n.LineComment+" "+n.FootComment)...)
 	}
@@ -159,7 +155,7 @@ func commentsOf(text string) []string {
 	return out
 }
 
-// scalarBlock is the key with a literal block scalar (YAML 1.2.2 §8.1.2), or with a quoted one where a block cannot hold the text.
+// scalarBlock formats the key with a literal block scalar (YAML 1.2.2 §8.1.2), or a quoted string if a block cannot represent the text.
 func scalarBlock(corefile string) string {
 	plain := func(r rune) bool { return r == '\n' || r == '\t' || unicode.IsPrint(r) }
 	if corefile == "" || strings.ContainsFunc(corefile, func(r rune) bool { return !plain(r) }) || strings.TrimSpace(corefile) == "" {

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// logOnce logs what holds from now on, unless it was logged before and has held since.
+// logOnce calls log unless the condition was already logged and has not cleared since.
 func (k *worker) logOnce(zone, what string, log func()) {
 	if !k.logged[zone][what] {
 		k.logged[zone][what] = true
@@ -16,7 +16,7 @@ func (k *worker) logOnce(zone, what string, log func()) {
 	}
 }
 
-// note tells of a plan what is new: names that cannot be published, and names that another hand has changed.
+// note updates a zone's status, and logs new obstacles and external edits. fresh means that the zone was just read.
 func (k *worker) note(p ZonePlan, fresh bool, withheld int) {
 	holds := map[string]bool{"withheld": withheld > 0}
 	log := k.w.c.Log.With("zone", p.Zone, "server", p.Server)
@@ -50,8 +50,8 @@ func (k *worker) note(p ZonePlan, fresh bool, withheld int) {
 	}
 }
 
-// noteEdits tells of names that a reading found changed by another hand, and how many of these edits are new: one that stays is found again
-// and again, and one that was put right and is there again has been made anew.
+// noteEdits logs names that were modified outside quorate, and returns the number of new edits. An edit that persists counts once; one
+// that is repeated after a revert counts again.
 func (k *worker) noteEdits(log *slog.Logger, p ZonePlan) (fresh uint64) {
 	edits := map[string]dns.Edit{}
 	for _, e := range p.Edited {
@@ -85,7 +85,7 @@ func values(sets []dns.RecordSet) []string {
 	return out
 }
 
-// count takes up what became of each zone in a pass; the error is of all together.
+// count updates each zone's status after a pass, and returns the joined errors.
 func (k *worker) count(plans []ZonePlan, results map[string]*zoneResult) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -110,7 +110,6 @@ func (k *worker) count(plans []ZonePlan, results map[string]*zoneResult) error {
 	return errors.Join(errs...)
 }
 
-// failed notes why zones could not be read.
 func (k *worker) failed(why map[string]error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -120,7 +119,7 @@ func (k *worker) failed(why map[string]error) {
 	}
 }
 
-// logOutcome logs a failure when it begins or becomes another one, and its end.
+// logOutcome logs when a failure starts, changes or ends.
 func (k *worker) logOutcome(err error) {
 	text := ""
 	if err != nil {
@@ -132,20 +131,19 @@ func (k *worker) logOutcome(err error) {
 	if err != nil {
 		k.w.c.Log.Warn("failed to sync zones on DNS server; retrying", "server", k.target.Server, "error", err)
 	} else {
-		// As loud as the failure: who read of that must not be left with it.
+		// Same level as the failure, so that both are visible.
 		k.w.c.Log.Warn("zones on DNS server are in sync again", "server", k.target.Server)
 	}
 	k.failure = text
 }
 
-// settle notes that all is written which was known before the channel is closed; nil: that it is not.
+// settle marks the zones as in sync until changed is closed. nil marks them as out of sync.
 func (k *worker) settle(changed <-chan struct{}) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.settled = changed
 }
 
-// isSettled tells whether the server's zones hold all that is known.
 func (k *worker) isSettled() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

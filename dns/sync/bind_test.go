@@ -21,7 +21,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// publisher writes into a running server.
 func publisher(t *testing.T, p *servers.Primary) dns.Provider {
 	t.Helper()
 	key, _, err := rfc2136.ReadKeyFile(os.DirFS(filepath.Dir(p.KeyFile)), filepath.Base(p.KeyFile), p.Key.Name)
@@ -35,7 +34,7 @@ func publisher(t *testing.T, p *servers.Primary) dns.Provider {
 	return opened
 }
 
-// keeping has a writer keep the server's zone true until the test ends.
+// keeping runs a writer for the server's zone until the test ends.
 func keeping(t *testing.T, view *clusters, p *servers.Primary) *sync.Writer {
 	t.Helper()
 	writer, err := sync.New(sync.Config{
@@ -51,7 +50,7 @@ func keeping(t *testing.T, view *clusters, p *servers.Primary) *sync.Writer {
 	return writer
 }
 
-// becomes waits until the server answers the name with that address alone.
+// becomes waits until the server resolves name to exactly ip.
 func becomes(t *testing.T, p *servers.Primary, name, ip string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -76,7 +75,7 @@ func inZone(t *testing.T, p *servers.Primary) *clusters {
 	return newClusters(topology(t, "bank.example.com", strings.TrimSuffix(p.Zone, "."), "bank: 20", "bank: 3"))
 }
 
-// From a change in a cluster until a real BIND answers with it, over 300 changes. The bound is loose: other tests run beside.
+// The test measures 300 changes until a real BIND serves each. The bound is loose because other tests run in parallel.
 func TestWriterIntoBINDIsQuick(t *testing.T) {
 	servers.Needed(t)
 	t.Parallel()
@@ -107,9 +106,8 @@ func TestWriterIntoBINDIsQuick(t *testing.T) {
 	}
 }
 
-// Two writers that both lead, and of which now one, now the other knows sooner, into one BIND that is restarted
-// meanwhile: the zone ends as the clusters are, no address comes back that was replaced, and what is somebody else's
-// stays.
+// Two leaders alternate in seeing changes first, and BIND restarts midway. The zone must converge, never revert to an old address, and
+// keep foreign records.
 func TestTwoWritersIntoBIND(t *testing.T) {
 	servers.Needed(t)
 	t.Parallel()
@@ -146,7 +144,7 @@ func TestTwoWritersIntoBIND(t *testing.T) {
 	}
 }
 
-// settled: the zone holds what is wanted, and nothing changes it any more.
+// settled waits until the zone has the desired records and its serial stops changing.
 func settled(t *testing.T, p *servers.Primary, view *clusters) {
 	t.Helper()
 	provider := publisher(t, p)
@@ -169,7 +167,7 @@ func settled(t *testing.T, p *servers.Primary, view *clusters) {
 	}
 }
 
-// noneCameBack reads BIND's journal: no replica's name came to an address twice.
+// noneCameBack checks BIND's journal for a replica that got the same address twice.
 func noneCameBack(t *testing.T, p *servers.Primary) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "named-journalprint", "zone0.jnl")

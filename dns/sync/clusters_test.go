@@ -36,20 +36,19 @@ func topology(t testing.TB, edit ...string) *regions.Topology {
 	return parsed
 }
 
-// silence is how long a cluster that does not answer is waited for.
 const silence = 3 * time.Second
 
-// clusters is a Source that a test moves by hand.
+// clusters is a Source that the test controls.
 type clusters struct {
 	mu       gosync.Mutex
 	topology *regions.Topology
-	pods     map[regions.ReplicaID]string // addresses
+	pods     map[regions.ReplicaID]string // replica → IP address
 	unread   []string
 	silent   []string
 	missing  error
 	changed  chan struct{}
-	asked    int                          // how often Silent was called
-	truth    map[regions.ReplicaID]string // what it hears when it asks; nil: it knows all
+	asked    int                          // number of calls to Silent
+	truth    map[regions.ReplicaID]string // copied into pods by each probe
 }
 
 func newClusters(t *regions.Topology) *clusters {
@@ -78,7 +77,7 @@ func (c *clusters) endpoints() []dns.Endpoint {
 	return out
 }
 
-// Silent takes as long as a cluster that does not answer is waited for. What the others say is known by then.
+// Silent catches up with livePods, and takes unreachableProbeDelay if a cluster is unreachable.
 func (c *clusters) Silent(ctx context.Context) []string {
 	c.mu.Lock()
 	c.asked++
@@ -94,7 +93,6 @@ func (c *clusters) Silent(ctx context.Context) []string {
 	return silent
 }
 
-// alter changes something and tells of it.
 func (c *clusters) alter(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,11 +7,10 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// DeleteWindow is for how long a name that was deleted counts against the cap (dns.DeleteCapPercent): many small passes must not
-// do what one is refused.
+// DeleteWindow is how long a deleted name counts against [dns.DeleteCapPercent], so that many small passes cannot bypass the cap.
 const DeleteWindow = 24 * time.Hour
 
-// deletions are those that this process made in a zone, by name.
+// deletions holds the names that this process deleted from a zone.
 type deletions map[string]deletion
 
 type deletion struct {
@@ -19,12 +18,12 @@ type deletion struct {
 	sets []dns.RecordSet
 }
 
-// note takes up changes: names that went, and, where it is sure that they were made, names that are back. A deletion that ended with an
-// error may have been made: the cap counts it while the name does not stand.
+// note adds deleted names, and removes those whose recreation is confirmed. A failed deletion is added too, because it may have been
+// applied.
 func (d deletions) note(changes []dns.Change, sure bool, now time.Time) {
 	for _, c := range changes {
 		switch {
-		case c.Type == dns.TypeTXT || c.Type == dns.TypePTR: // as for the cap itself
+		case c.Type == dns.TypeTXT || c.Type == dns.TypePTR: // the cap ignores these types
 		case c.Action == dns.Delete:
 			sets := slices.DeleteFunc(slices.Clone(d[c.Name].sets), func(s dns.RecordSet) bool { return s.Type == c.Type })
 			d[c.Name] = deletion{now, append(sets, dns.RecordSet{Name: c.Name, Type: c.Type, Values: c.Before, Cluster: c.Cluster})}
@@ -34,7 +33,7 @@ func (d deletions) note(changes []dns.Change, sure bool, now time.Time) {
 	}
 }
 
-// lately are the sets that were deleted within the window; older ones are forgotten.
+// lately returns the record sets deleted within DeleteWindow, and prunes older ones.
 func (d deletions) lately(now time.Time) []dns.RecordSet {
 	var out []dns.RecordSet
 	for name, one := range d {

@@ -1,8 +1,7 @@
-// Package sync makes the zones of other name servers true: it reads what they hold, reconciles that with what the
-// clusters call for (dns.Reconcile), and writes the difference. Read, Plan and Apply do so once; a Writer
-// goes on with it for as long as it runs.
+// Package sync publishes DNS records to external DNS servers. It reads their zones, compares them with the desired records
+// ([dns.Reconcile]) and writes the difference. Start with Read, ObservedZones.Plan and Apply in target.go, which do this once; a Writer
+// does it continuously.
 //
-// What it reads and writes it knows by interfaces alone: a Source of what is wanted, a dns.Provider for each
-// server, an Elector. Two writers of one zone are harmless: every change is conditional on what the
-// zone was seen to hold (RFC 2136 §2.4), and what another hand has changed is read again before anything is written over it.
+// The package does I/O only through interfaces: Source, [dns.Provider] and Elector. Concurrent writers are safe, because every change is
+// conditional on the observed records (RFC 2136 §2.4), and a conflict causes a re-read.
 package sync

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// An edit counts once, however often it is read while its cluster is away. One that was put right and is made again counts again.
+// An edit counts once, however often it is read while its cluster is unavailable. It counts again if it is repeated after a revert.
 func TestWriterDriftIsOfEdits(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		const name = "bank-0.w1.bank.example.com."
@@ -29,7 +29,7 @@ func TestWriterDriftIsOfEdits(t *testing.T) {
 		}
 		r.clusters.alter(func() { r.clusters.unread = []string{"w1"} })
 		edit()
-		for i := range 6 { // pods of other clusters move between the readings
+		for i := range 6 { // pods of other clusters change between reads
 			after(sync.DefaultRecheck)
 			r.clusters.alter(func() { r.clusters.pods[id("n1", 0)] = fmt.Sprintf("10.9.0.%d", i) })
 		}

@@ -6,36 +6,36 @@ import (
 	"time"
 )
 
-// Home is the cluster whose Lease elects the writer.
+// Home is the cluster that holds the Lease for leader election.
 type Home interface {
-	// Answers tells whether it is there.
+	// Answers reports whether the cluster is reachable.
 	Answers(ctx context.Context) bool
-	// Elect calls lead whenever this process holds the Lease, and heard with the holder whenever that is another one, until ctx is done.
+	// Elect calls lead whenever this process holds the Lease, and onNewLeader whenever another does, until ctx is done.
 	Elect(ctx context.Context, lead func(context.Context), heard func(leader string)) error
 }
 
-// Turn is a moment in which it changes who writes.
+// Turn is a transition in the leader election.
 type Turn string
 
-// The turns.
+// The election events.
 const (
-	Runs     Turn = "runs"      // this process asks for the Lease from now on
-	Leads    Turn = "leads"     // it holds the Lease, and writes
-	Ends     Turn = "ends"      // it lost the Lease, and does not write any more
+	Runs     Turn = "runs"      // this process starts competing for the Lease
+	Leads    Turn = "leads"     // it acquired the Lease
+	Ends     Turn = "ends"      // it lost the Lease
 	StandsBy Turn = "stands by" // another process holds the Lease
-	HomeLost Turn = "home lost" // the home cluster does not answer: this process writes without the Lease
-	HomeBack Turn = "home back" // it answers again, and its Lease decides
+	HomeLost Turn = "home lost" // the home cluster is unreachable; this process writes without the Lease
+	HomeBack Turn = "home back" // the Lease applies again
 )
 
-// Elected lets one process of several write, by a Lease in the home cluster; while that cluster is lost, all of them.
+// Elected elects one writer with a Lease in the home cluster. While that cluster is unreachable, every process writes.
 type Elected struct {
 	Home Home
-	Tell func(turn Turn, leader string) // leader: who holds the Lease where this process stands by
+	Tell func(turn Turn, leader string) // receives each event; leader is set for EventStandby
 }
 
 var _ Elector = Elected{}
 
-// Lead calls lead whenever this process leads: by the Lease, or without it while the home cluster is lost.
+// Lead calls lead whenever this process holds the Lease or the home cluster is unreachable.
 func (e Elected) Lead(ctx context.Context, lead func(context.Context)) error {
 	lead = inTurn(lead)
 	ctx, cancel := context.WithCancel(ctx)
@@ -62,15 +62,14 @@ func (e Elected) Lead(ctx context.Context, lead func(context.Context)) error {
 }
 
 const (
-	// homeAsked is how often the home cluster is asked whether it is there.
 	homeAsked = 5 * time.Second
-	// homeMissed is how many times in a row it does not answer before a writer does without its Lease: a leader that
-	// cannot renew it has given up by then.
+	// homeMissed is how many consecutive probes must fail before writing without the Lease. By then, a leader that cannot renew it has
+	// stepped down.
 	homeMissed = 4
 )
 
-// withoutHome calls lead while the home cluster does not answer, until ctx is done. The outage that takes it away moves
-// pods, too: better two writers, which do no harm, than none.
+// withoutHome runs lead during each outage of the home cluster, until ctx is done. Such an outage also moves pods, and two writers are
+// harmless, whereas none would leave stale records.
 func withoutHome(ctx context.Context, answers func(context.Context) bool, lead func(context.Context)) {
 	for {
 		for missed := 0; missed < homeMissed; missed++ {
@@ -94,7 +93,7 @@ func withoutHome(ctx context.Context, answers func(context.Context) bool, lead f
 	}
 }
 
-// inTurn has calls of lead begin once the one before has returned.
+// inTurn wraps lead so that its calls never overlap.
 func inTurn(lead func(context.Context)) func(context.Context) {
 	turn := make(chan struct{}, 1)
 	return func(ctx context.Context) {

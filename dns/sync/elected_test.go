@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// home is a cluster that may be lost, and elects this process when it is told to.
+// home grants this process the Lease when elected is closed.
 type home struct {
 	lost    atomic.Bool
 	elected chan struct{}
@@ -30,7 +30,6 @@ func (h *home) Elect(ctx context.Context, lead func(context.Context), heard func
 	return nil
 }
 
-// turns are what was told of an election.
 type turns struct {
 	mu   gosync.Mutex
 	told []string
@@ -42,8 +41,7 @@ func (o *turns) tell(turn sync.Turn, leader string) {
 	o.told = append(o.told, string(turn)+leader)
 }
 
-// A writer whose home cluster is lost writes without its Lease, and gives way to the elected one when it is back. One
-// that misses a question or two is not lost.
+// One or two failed probes are not an outage. After recovery, the Lease applies again.
 func TestWithoutHome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
@@ -74,7 +72,7 @@ func TestWithoutHome(t *testing.T) {
 		is(10*time.Second, false)
 		h.lost.Store(true)
 		is(30*time.Second, true)
-		close(h.elected) // as soon as the cluster is back
+		close(h.elected) // takes effect when the cluster recovers
 		is(time.Hour, true)
 		h.lost.Store(false)
 		is(time.Minute, true)

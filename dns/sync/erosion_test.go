@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// Replicas that the topology does not declare lose their pods one by one: what one pass may not delete, many small ones may not
-// either. What is deleted and comes back does not count, and after a day the names of then are what the cap is a share of.
+// Undeclared replicas lose their pods one at a time. Recreated names do not count, and after a day the cap is based on the remaining
+// names.
 func TestWriterDeleteCapOverPasses(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		s := r.servers[0]
@@ -25,7 +25,7 @@ func TestWriterDeleteCapOverPasses(t *testing.T) {
 		fewer := topology(t, "bank: 20", "bank: 2")
 		r.clusters.alter(func() { r.clusters.topology = fewer })
 		after(time.Second)
-		for range 8 { // a pod that is made anew again and again
+		for range 8 { // a pod that is recreated repeatedly
 			was := r.clusters.pods[id("e1", 19)]
 			r.clusters.alter(func() { delete(r.clusters.pods, id("e1", 19)) })
 			after(time.Minute)

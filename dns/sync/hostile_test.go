@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Changes that come one after the other within the debounce are one message.
+// Changes within the debounce interval are sent in one request.
 func TestWriterDebounces(t *testing.T) {
 	started(t, 1, nil, func(r *rig, _ *sync.Writer) {
 		_, before := r.servers[0].asked()
@@ -32,7 +32,7 @@ func TestWriterDebounces(t *testing.T) {
 	})
 }
 
-// After a conflict the other hand is given time: it may be a writer that knew sooner.
+// The conflict may come from a writer with newer data.
 func TestWriterSettles(t *testing.T) {
 	started(t, 1, nil, func(r *rig, _ *sync.Writer) {
 		s := r.servers[0]
@@ -56,7 +56,6 @@ func TestWriterSettles(t *testing.T) {
 	})
 }
 
-// A second outage begins with short pauses again, and a change of which the reply was lost is looked for before anything else.
 func TestWriterBeginsAnewAfterFailures(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		s := r.servers[0]
@@ -83,7 +82,7 @@ func TestWriterBeginsAnewAfterFailures(t *testing.T) {
 	})
 }
 
-// lease leads whoever is sent a context.
+// lease grants leadership for the lifetime of each context that it receives.
 type lease chan context.Context
 
 func (l lease) Lead(ctx context.Context, lead func(context.Context)) error {
@@ -97,7 +96,7 @@ func (l lease) Lead(ctx context.Context, lead func(context.Context)) error {
 	}
 }
 
-// A Lease that is lost while a change is under way ends that pass and all others. Who leads again reads before it writes.
+// Losing the Lease aborts the current pass. After regaining it, the writer reads before it writes.
 func TestWriterStopsWithItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{T: t, clusters: newClusters(topology(t)), log: &strings.Builder{}, servers: []*server{newServer(t, "bank.example.com.")}}
@@ -125,7 +124,7 @@ func TestWriterStopsWithItsLease(t *testing.T) {
 		s.mu.Lock()
 		s.before = nil
 		s.mu.Unlock()
-		other := newClusters(r.clusters.topology) // who led meanwhile
+		other := newClusters(r.clusters.topology) // the interim leader
 		other.pods[id("n1", 0)] = "10.9.9.9"
 		writeOnce(t, other, s)
 		leads <- ctx
@@ -140,7 +139,7 @@ func TestWriterStopsWithItsLease(t *testing.T) {
 	})
 }
 
-// No PTR record ever points to a name that does not point back: the old one goes first, the new one comes last.
+// A PTR record must never point to a name that does not resolve back.
 func TestApplyOrdersReverseNames(t *testing.T) {
 	const host = "bank-0.w1.bank.example.com."
 	ns := newPartial(t)
@@ -175,7 +174,7 @@ func TestApplyOrdersReverseNames(t *testing.T) {
 	}
 }
 
-// Nor to a name that is somebody else's: an address whose name cannot be published has no PTR record, and one that it had goes.
+// An existing PTR record is deleted when its target gets another owner.
 func TestNoReverseNamesOfObstacles(t *testing.T) {
 	const host = "bank-0.w1.bank.example.com."
 	keepingBoth(t, func(*partial) {}, func(r *rig, p *partial, w *sync.Writer) {
@@ -189,7 +188,7 @@ func TestNoReverseNamesOfObstacles(t *testing.T) {
 		if got := pointers(); !slices.Equal(got, []string{host, ""}) {
 			t.Fatalf("the PTR records are %q", got)
 		}
-		p.set(func() { // an administrator makes the name his own
+		p.set(func() { // an administrator takes over the name
 			snapshot, err := p.of[forwardZone].Read(t.Context(), forwardZone, nil)
 			if err != nil {
 				t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// obliging is a server that holds nothing at first and takes whatever comes.
+// obliging always reads as empty, and accepts every change.
 type obliging struct{}
 
 func (obliging) Caps() dns.Caps { return dns.Caps{} }
@@ -26,8 +26,7 @@ func (obliging) Apply(_ context.Context, _ string, sets []dns.ChangeSet) ([]dns.
 	return make([]dns.Result, len(sets)), nil
 }
 
-// What is written is taken up once a pass: a first publication that went through the whole zone for each of its names
-// kept the writer busy for long after it, while pods moved. What it allocates tells, whatever else the machine does.
+// The cached zone must be updated once per pass, not once per name. The test measures allocations, which do not depend on machine load.
 func TestWriterOfManyNames(t *testing.T) {
 	const names = 1000
 	many := func(r *rig) {
@@ -47,7 +46,7 @@ func TestWriterOfManyNames(t *testing.T) {
 	}
 }
 
-// crowded is a server with a zone above that of the deployment, full of what others have there.
+// crowded serves a parent zone that is full of foreign records.
 type crowded struct {
 	obliging
 	sets []dns.RecordSet
@@ -57,7 +56,6 @@ func (c crowded) Read(context.Context, string, []string) (dns.Snapshot, error) {
 	return dns.Snapshot{Sets: c.sets}, nil
 }
 
-// A pod that moves costs as much as the deployment is large, not as the zone is that it shares with others.
 func TestWriterInACrowdedZone(t *testing.T) {
 	const others = 20_000
 	server := crowded{sets: []dns.RecordSet{{Name: "example.com.", Type: dns.TypeSOA, TTL: 60, Values: []string{"ns. host. 1 2 3 4 5"}}}}
@@ -84,7 +82,6 @@ func TestWriterInACrowdedZone(t *testing.T) {
 	})
 }
 
-// mute is a server that does not answer.
 type mute struct{ obliging }
 
 func (mute) Read(context.Context, string, []string) (dns.Snapshot, error) {
@@ -92,7 +89,6 @@ func (mute) Read(context.Context, string, []string) (dns.Snapshot, error) {
 	return dns.Snapshot{}, errors.New("no connection within 10s")
 }
 
-// A server that does not answer is waited for once, however many zones it has.
 func TestReadOfMuteServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		target := sync.Target{Server: "ns:53", Zone: forwardZone, Reverse: []string{reverseZone, "0.0.d.f.ip6.arpa"}, Provider: mute{}}

@@ -20,18 +20,18 @@ const (
 	reverseZone = "10.in-addr.arpa."
 )
 
-// partial is a server of a forward and a reverse zone that answers, but not for everything.
+// partial serves a forward and a reverse zone, with injectable failures.
 type partial struct {
 	of map[string]*dnstest.Zone
 
 	mu         gosync.Mutex
-	unreadable map[string]bool  // zones
-	refused    map[string]error // names
-	shut       map[string]error // zones that take no change
-	unproved   bool             // what is deleted goes, and the server says that it is not known
+	unreadable map[string]bool // by zone
+	refused    map[string]error
+	shut       map[string]error // returned by Apply
+	unproved   bool             // deletions are applied but return an error
 	reads      int
-	order      []string // names that it was asked to change
-	short      bool     // it tells of one name too few
+	order      []string // names passed to Apply
+	short      bool
 }
 
 func newPartial(t *testing.T) *partial {
@@ -93,7 +93,6 @@ func (p *partial) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) 
 	return out, nil
 }
 
-// values of a name in a zone.
 func (p *partial) values(t *testing.T, zone, name string) string {
 	t.Helper()
 	snapshot, err := p.of[zone].Read(t.Context(), zone, nil)
@@ -108,7 +107,7 @@ func (p *partial) values(t *testing.T, zone, name string) string {
 	return ""
 }
 
-// keepingBoth runs a body beside a writer that keeps both zones.
+// keepingBoth runs body while a writer syncs both zones.
 func keepingBoth(t *testing.T, edit func(*partial), body func(r *rig, p *partial, w *sync.Writer)) {
 	t.Helper()
 	p := newPartial(t)
@@ -117,11 +116,10 @@ func keepingBoth(t *testing.T, edit func(*partial), body func(r *rig, p *partial
 	started(t, 0, func(r *rig) { r.targets = []sync.Target{target} }, func(r *rig, w *sync.Writer) { body(r, p, w) })
 }
 
-// quickly is well below every pause after a failure but the first.
+// quickly is well below every backoff except the first.
 const quickly = sync.DefaultBackoff / 2
 
-// A reverse zone that cannot be read says nothing about the names: they go on following their pods, the zone's own status alone
-// tells of the failure, and the zone is written once it can be read.
+// Only the reverse zone's status reports the failure, and the zone is written once it is readable.
 func TestWriterUnreadableZone(t *testing.T) {
 	const host, pointer = "bank-0.w1.bank.example.com.", "9.9.9.10.in-addr.arpa."
 	keepingBoth(t, func(p *partial) { p.unreadable[reverseZone] = true }, func(r *rig, p *partial, w *sync.Writer) {
@@ -158,8 +156,7 @@ func TestWriterUnreadableZone(t *testing.T) {
 	})
 }
 
-// One name that the server refuses, or of which it says each time that it has changed, does not hold up the others, and gets no pointer; it
-// is tried again, and right once the server takes it.
+// A name that is refused or always conflicts gets no PTR record, and is retried until the server accepts it.
 func TestWriterRefusedName(t *testing.T) {
 	const bad, host = "bank-0.e1.bank.example.com.", "bank-0.w1.bank.example.com."
 	for what, why := range map[string]error{
@@ -191,7 +188,7 @@ func TestWriterRefusedName(t *testing.T) {
 	}
 }
 
-// follows has the pod of a name move, and the name must follow it without a pause.
+// follows changes a pod's address several times, and checks that its record follows without backoff.
 func (r *rig) follows(p *partial, host string) {
 	r.Helper()
 	for i, ip := range []string{"10.9.9.1", "10.9.9.2", "10.9.9.3"} {
@@ -204,7 +201,7 @@ func (r *rig) follows(p *partial, host string) {
 	}
 }
 
-// What is wrong with many names is said in a few lines, and what is wrong with their zone once.
+// Errors of many names take a few lines, and a zone-wide error is logged once.
 func TestWriterSaysLittle(t *testing.T) {
 	refuse := func(p *partial) {
 		for _, name := range dns.Names(topology(t), nil) {
@@ -221,7 +218,6 @@ func TestWriterSaysLittle(t *testing.T) {
 	})
 }
 
-// A reverse zone that can be read, and takes no change at all, does not hold up the names either.
 func TestWriterShutZone(t *testing.T) {
 	const host, pointer = "bank-0.w1.bank.example.com.", "3.9.9.10.in-addr.arpa."
 	keepingBoth(t, func(p *partial) {
@@ -240,7 +236,6 @@ func TestWriterShutZone(t *testing.T) {
 	})
 }
 
-// Deletions of which the server says only that they may have been made count for the cap.
 func TestWriterDeleteCapOverUnprovedPasses(t *testing.T) {
 	keepingBoth(t, func(p *partial) { p.unproved = true }, func(r *rig, p *partial, _ *sync.Writer) {
 		fewer := topology(t, "bank: 20", "bank: 2")

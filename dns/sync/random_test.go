@@ -15,12 +15,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// event is one thing that happens.
 type event struct {
 	Kind, Writer, Replica int
 	Cluster               string
-	Late                  []bool // by writer: it sees the event later
-	Pause                 int    // milliseconds until the next one
+	Late                  []bool // by writer: whether it sees the event late
+	Pause                 int    // milliseconds until the next event
 }
 
 func events() *rapid.Generator[[]event] {
@@ -36,16 +35,16 @@ func events() *rapid.Generator[[]event] {
 	return rapid.SliceOfN(one, 20, 40)
 }
 
-// world is a zone, what is true, and writers that each see it late or in part.
+// world holds a zone, the actual pods, and each writer's delayed or partial view of them.
 type world struct {
 	*testing.T
 	truth *clusters
-	views []*clusters // of the writers
+	views []*clusters // one per writer
 	zone  *server
-	next  int // the next address
+	next  int
 }
 
-// tell shows a writer the truth of the clusters that it can read.
+// tell copies the actual pods of the reachable clusters into a writer's source.
 func (w *world) tell(view *clusters) {
 	view.alter(func() {
 		for id, ip := range w.truth.pods {
@@ -59,9 +58,9 @@ func (w *world) tell(view *clusters) {
 func (w *world) happens(e event) {
 	view, id := w.views[e.Writer], w.truth.topology.Replicas()[e.Replica].ID
 	switch e.Kind {
-	case 0: // a cluster that a writer knows to be away
+	case 0: // a writer knows that a cluster is unavailable
 		view.alter(func() { view.unread = []string{e.Cluster} })
-	case 1: // a cluster that is cut off without a word
+	case 1: // a watch hangs without an error
 		view.mu.Lock()
 		view.silent = []string{e.Cluster}
 		view.mu.Unlock()
@@ -72,12 +71,12 @@ func (w *world) happens(e event) {
 		w.zone.set(errors.New("connection refused"))
 	case 4:
 		w.zone.set(nil)
-	case 5: // somebody edits a name by hand
+	case 5: // a record is edited by hand
 		name := dns.ReplicaName(w.truth.topology, id)
 		if was := w.zone.a(w, name); was != "" {
 			w.edit(name, was, "192.0.2.1")
 		}
-	default: // a pod is made anew; each writer sees it now, or later
+	default: // a pod is recreated; each writer sees it now or later
 		w.next++
 		w.truth.pods[id] = fmt.Sprintf("10.1.%d.%d", w.next/250, w.next%250+1)
 		for i, v := range w.views {
@@ -96,7 +95,7 @@ func (w *world) edit(name, was, value string) {
 	}
 }
 
-// judge: the zone holds exactly what is true, and what is somebody else's.
+// judge checks that the zone holds exactly the desired records and the foreign one.
 func (w *world) judge(foreign dns.RecordSet) {
 	want, _, _ := w.truth.Wanted(nil)
 	wanted := map[string][]string{foreign.Name + string(foreign.Type): foreign.Values}
@@ -121,7 +120,7 @@ func (w *world) judge(foreign dns.RecordSet) {
 	}
 }
 
-// begin has a writer write what a view shows, until the test ends; the returned function ends it.
+// begin runs a writer until the returned function is called.
 func begin(t *testing.T, view *clusters, zone *server) (end func()) {
 	t.Helper()
 	writer, err := sync.New(sync.Config{
@@ -134,8 +133,7 @@ func begin(t *testing.T, view *clusters, zone *server) (end func()) {
 	return running(t, writer)
 }
 
-// Two writers that both believe to lead, of which each sees the clusters late and in part, and a server that comes
-// and goes: in the end the zone holds the truth, and nothing of anybody else's was touched.
+// Two leaders have delayed, partial views, and the server fails intermittently. The zone must converge, with foreign records untouched.
 func TestWritersConverge(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		script := events().Draw(r, "events")
@@ -172,7 +170,7 @@ func converges(t *testing.T, script []event) {
 	}
 }
 
-// Two writers forced apart see every change, one sooner than the other: each address is written once, and none comes back.
+// Two writers see each change at different times. Each address must be written only once.
 func TestWritersDoNotFlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tp := topology(t, "bank: 20", "bank: 3")
@@ -185,7 +183,7 @@ func TestWritersDoNotFlap(t *testing.T) {
 			first, second := views[i%2], views[(i+1)%2]
 			id, ip := tp.Replicas()[i%9].ID, fmt.Sprintf("10.1.%d.%d", i/250, i%250+1)
 			move(first, id, ip)
-			time.Sleep(time.Duration(i%200) * time.Millisecond) // the other one learns of it that much later
+			time.Sleep(time.Duration(i%200) * time.Millisecond) // the second writer's delay
 			move(second, id, ip)
 			time.Sleep(time.Second)
 		}

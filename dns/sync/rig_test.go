@@ -16,18 +16,18 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// server is a zone in memory that may be down, and notes what is asked of it.
+// server is an in-memory zone that records requests and can be made to fail.
 type server struct {
 	*dnstest.Zone
 	mu        gosync.Mutex
 	down      error
 	reads     []time.Time
-	applied   []string                   // names, in order
-	before    func(sets []dns.ChangeSet) // called before a change is made
-	history   map[string][]string        // values of A sets, by name
+	applied   []string // names, in order
+	before    func(sets []dns.ChangeSet)
+	history   map[string][]string // values of A sets, by name
 	attempts  int
-	lost      error // what a change that was made ends with, once
-	overtaken bool  // the next change is changed again before it is proven
+	lost      error // returned once, after the changes are applied
+	overtaken bool  // the next change is overwritten before it is verified
 }
 
 func newServer(t testing.TB, origin string, sets ...dns.RecordSet) *server {
@@ -86,7 +86,7 @@ func (s *server) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) (
 	return results, err
 }
 
-// asked counts the readings and all attempts so far.
+// asked returns the number of reads, and of all requests.
 func (s *server) asked() (reads, attempts int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,13 +99,13 @@ func (s *server) set(down error) {
 	s.down = down
 }
 
-// failing is a test, of testing or of rapid.
+// failing is implemented by both testing and rapid tests.
 type failing interface {
 	Context() context.Context
 	Fatal(args ...any)
 }
 
-// a gives the addresses of a name.
+// a returns the values of a name's A records, separated by spaces.
 func (s *server) a(t failing, name string) string {
 	snapshot, err := s.Zone.Read(t.Context(), zoneOf(s), nil)
 	if err != nil {
@@ -121,16 +121,16 @@ func (s *server) a(t failing, name string) string {
 
 func zoneOf(*server) string { return "bank.example.com." }
 
-// rig is a writer over fakes, in virtual time.
+// rig holds the fakes for a writer that runs in virtual time.
 type rig struct {
 	*testing.T
 	clusters *clusters
 	servers  []*server
-	targets  []sync.Target // beside the servers
+	targets  []sync.Target // in addition to servers
 	log      *strings.Builder
 }
 
-// warnings are what was logged as such, without times.
+// warnings returns the warnings without timestamps.
 func (r *rig) warnings() string {
 	var out strings.Builder
 	for line := range strings.Lines(r.log.String()) {
@@ -170,7 +170,6 @@ func (l *locked) Write(p []byte) (int, error) {
 	return l.to.Write(p)
 }
 
-// started runs a body beside a running writer.
 func started(t *testing.T, servers int, edit func(*rig), body func(r *rig, w *sync.Writer)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -202,7 +201,7 @@ func running(t *testing.T, w *sync.Writer) (end func()) {
 	}
 }
 
-// after lets virtual time pass.
+// after advances virtual time, and waits for all goroutines to block.
 func after(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()

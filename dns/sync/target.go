@@ -10,15 +10,15 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Target is one server that takes the records.
+// Target is a DNS server to which records are published.
 type Target struct {
-	Server   string   // host:port, to be named to people
-	Zone     string   // on the server: the topology's, or a parent of it
+	Server   string   // host:port, for messages
+	Zone     string   // the topology's DNS zone, or a parent of it
 	Reverse  []string // reverse zones on the same server
 	Provider dns.Provider
 }
 
-// Zones are the target's zones, canonical: that of the names first.
+// Zones returns the target's canonical zone names, with the forward zone first.
 func (t Target) Zones() []string {
 	out := []string{dns.Canonical(t.Zone)}
 	for _, zone := range t.Reverse {
@@ -27,39 +27,38 @@ func (t Target) Zones() []string {
 	return out
 }
 
-// wanted is what each of the target's zones should hold.
 func (t Target) wanted(w dns.Wanted) map[string]dns.Wanted {
 	out := w.InReverse(t.Reverse)
 	out[dns.Canonical(t.Zone)] = w
 	return out
 }
 
-// ZonePlan is what is to be changed in one zone.
+// ZonePlan holds the changes for one zone.
 type ZonePlan struct {
 	Server string
 	Zone   string // canonical
 	Serial uint32
-	Blind  string // what could not be seen of the zone; empty: it was read whole
+	Blind  string // what could not be read; empty if the whole zone was
 	dns.Reconciliation
-	// Err is why nothing is known or nothing may be changed; each *dns.DeleteCapError can be found in it.
+	// Err is why the zone could not be read or must not be changed. It wraps any *[dns.DeleteCapError].
 	Err error
 }
 
-// Refused tells whether deletes were refused by their cap, so that nothing of the zone is changed.
+// Refused reports whether the deletion limit blocks all changes to the zone.
 func (p ZonePlan) Refused() bool {
 	_, capped := errors.AsType[*dns.DeleteCapError](p.Err)
 	return capped
 }
 
-// Reading is what the zones of a target held at one time.
+// Reading holds the records that were read from a target's zones.
 type Reading struct {
 	target  Target
 	held    map[string]dns.Snapshot
-	blocked map[string]error // zones that could not be read, and why
+	blocked map[string]error // why a zone could not be read or updated
 }
 
-// Read reads every zone of the target, for the names that are wanted. What became of one zone says nothing of the
-// others. All are asked for at once: a server that does not answer is waited for once.
+// Read reads the desired names from all zones of the target. Zones fail independently, and are read in parallel so that an unreachable
+// server costs one timeout.
 func Read(ctx context.Context, t Target, w dns.Wanted) Reading {
 	r := Reading{t, map[string]dns.Snapshot{}, map[string]error{}}
 	wanted := t.wanted(w)
@@ -81,7 +80,7 @@ func Read(ctx context.Context, t Target, w dns.Wanted) Reading {
 	return r
 }
 
-// read reads a zone; where that is by names, those that it tells of as well.
+// read reads a zone. If the provider can only query individual names, it also reads the names discovered in the first result.
 func (t Target) read(ctx context.Context, zone string, w dns.Wanted) (dns.Snapshot, error) {
 	names := w.OwnerNames()
 	actual, err := t.Provider.Read(ctx, zone, names)
@@ -95,13 +94,13 @@ func (t Target) read(ctx context.Context, zone string, w dns.Wanted) (dns.Snapsh
 	return t.Provider.Read(ctx, zone, append(names, more...))
 }
 
-// Plan says what is to be changed in each zone, in the order of Zones. What is wanted has to be looked at after the reading: a writer
-// that runs meanwhile may have written what was not known before, and that would be undone.
+// Plan returns the changes for each zone, in the order of Zones. w must be computed after Read; otherwise the plan could revert newer
+// changes of a concurrent writer.
 func (r Reading) Plan(w dns.Wanted, o dns.Options) []ZonePlan {
 	return r.planEach(w, func(zone string, wanted dns.Wanted) ZonePlan { return r.planZone(zone, wanted, o) })
 }
 
-// planEach plans the zones that could be read, one after the other: which names cannot be published says which PTR records must not be.
+// planEach plans the zones in order, because unpublishable names in the forward zone must not get PTR records.
 func (r Reading) planEach(w dns.Wanted, plan func(zone string, wanted dns.Wanted) ZonePlan) []ZonePlan {
 	wanted := r.target.wanted(w)
 	plans := make([]ZonePlan, 0, len(wanted))
@@ -115,7 +114,7 @@ func (r Reading) planEach(w dns.Wanted, plan func(zone string, wanted dns.Wanted
 	return plans
 }
 
-// unobstructed leaves out PTR records to names that cannot be published, as the plans of the zones before tell: they would not point back.
+// unobstructed drops PTR records whose target is an obstacle in one of the plans, since it would not resolve back.
 func unobstructed(w dns.Wanted, plans []ZonePlan) dns.Wanted {
 	if w.Forward == "" {
 		return w
@@ -141,18 +140,17 @@ func (r Reading) planZone(zone string, w dns.Wanted, o dns.Options) ZonePlan {
 	return p
 }
 
-// Outcome is what became of one name's changes.
+// Outcome is the result of one name's changes.
 type Outcome struct {
 	Server, Zone, Name string
-	Changes            []dns.Change // of the name and of its ownership record
-	Err                error        // nil: they are true; a *dns.ConflictError where another hand was there first
+	Changes            []dns.Change // including its ownership record
+	Err                error        // nil on success; a *[dns.ConflictError] after a concurrent change
 
-	ofZone bool // Err is of the server or the zone, not of the name
+	ofZone bool // Err concerns the server or zone, not this name
 }
 
-// Apply makes the plans of one target true, those with an error aside. An address that is gone loses its
-// PTR record before its name loses it, and a new one has its name first, so that no PTR record ever
-// points to a name that does not point back.
+// Apply applies a target's plans, skipping those with an error. It deletes PTR records first and adds them last, so that a PTR record
+// never points to a name that does not resolve back.
 func Apply(ctx context.Context, t Target, plans []ZonePlan) []Outcome {
 	forward := dns.Canonical(t.Zone)
 	var out []Outcome
@@ -168,7 +166,7 @@ func Apply(ctx context.Context, t Target, plans []ZonePlan) []Outcome {
 	pass(func(p ZonePlan, s dns.ChangeSet) bool { return p.Zone != forward && deletes(s) })
 	pass(func(p ZonePlan, _ dns.ChangeSet) bool { return p.Zone == forward })
 	if slices.ContainsFunc(plans, func(p ZonePlan) bool { return p.Zone == forward && p.Err != nil }) {
-		return out // which names there are is not known
+		return out // the forward names are unknown
 	}
 	missing := map[string]bool{}
 	for _, o := range out {
@@ -180,7 +178,6 @@ func Apply(ctx context.Context, t Target, plans []ZonePlan) []Outcome {
 	return out
 }
 
-// pointsTo tells whether PTR records to be written name any of these.
 func pointsTo(s dns.ChangeSet, names map[string]bool) bool {
 	return slices.ContainsFunc(s.Changes, func(c dns.Change) bool {
 		return c.Type == dns.TypePTR && slices.ContainsFunc(c.After, func(v string) bool { return names[dns.Canonical(v)] })
@@ -211,7 +208,6 @@ func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet)
 	return out
 }
 
-// deletes tells a change set after which the name holds nothing.
 func deletes(s dns.ChangeSet) bool {
 	return !slices.ContainsFunc(s.Changes, func(c dns.Change) bool { return c.Action != dns.Delete })
 }

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// byNames is a zone that is read by queries alone.
+// byNames only returns the requested names, like a server that denies zone transfers.
 type byNames struct{ *dnstest.Zone }
 
 func (b byNames) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
@@ -22,8 +22,7 @@ func (b byNames) Read(ctx context.Context, zone string, names []string) (dns.Sna
 	return all, err
 }
 
-// A writer with an older topology, or with a file that lacks a cluster, leaves that cluster's addresses in its region's name, also
-// where it sees only what it asks for.
+// A writer whose topology lacks a cluster must leave that cluster's addresses in the region's record, even without zone transfers.
 func TestBlindWriterKeepsClustersOfANewerTopology(t *testing.T) {
 	const region = "{name: west, clusters: [{name: w1, pools: {bank: 3}}"
 	newer := newClusters(topology(t, region, region+", {name: w2, pools: {bank: 2}}"))

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// waitForWork waits for a reason for the next pass: news, the time to read the zones anew, or that a cluster is known again, which
-// may be no news of any record.
+// waitForWork returns when the desired records change, a re-read is due, or the set of unread clusters changes, which may not affect any
+// record.
 func (k *worker) waitForWork(ctx context.Context, changed <-chan struct{}) {
 	for ctx.Err() == nil && k.untilReading() > 0 {
 		k.askSilent(ctx)
@@ -25,8 +25,8 @@ func (k *worker) waitForWork(ctx context.Context, changed <-chan struct{}) {
 	}
 }
 
-// askSilent asks the silent clusters again and takes up what became of that. It waits for nobody: that a cluster does
-// not answer takes a while to know, and the names of the others go on following their pods.
+// askSilent collects the result of the last probe, and starts another if clusters are still unreachable. It does not block, so that
+// timeouts do not delay other clusters' records.
 func (k *worker) askSilent(ctx context.Context) {
 	select {
 	case k.silent = <-k.answer:
@@ -41,19 +41,19 @@ func (k *worker) askSilent(ctx context.Context) {
 	go func() { answer <- k.w.c.Source.Silent(ctx) }()
 }
 
-// knowsMore tells whether other clusters are unknown than at the last pass.
+// knowsMore reports whether the set of unread clusters differs from the last pass.
 func (k *worker) knowsMore() bool {
 	w, _, err := k.w.c.Source.Wanted(k.silent)
 	return err != nil || !slices.Equal(w.Unread, k.unread)
 }
 
-// backoff doubles from pause to pause, and is anywhere between half of that and the whole.
+// backoff doubles the backoff, and returns a random duration between half and all of it.
 func (k *worker) backoff() time.Duration {
 	k.pause = min(max(2*k.pause, k.w.c.Backoff), k.w.c.BackoffCap)
 	return k.pause/2 + time.Duration(k.w.c.Random()*float64(k.pause/2))
 }
 
-// wait returns when the channel is closed, and tells so, or after a while, or when ctx is done.
+// wait returns true when signal is closed, or false on timeout or when ctx is done.
 func wait(ctx context.Context, news <-chan struct{}, limit time.Duration) bool {
 	select {
 	case <-news:

@@ -11,27 +11,27 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// conflictsInARow is how often a pass is made anew at once after a conflict, before the back-off.
+// conflictsInARow is how many consecutive conflicts are allowed before backing off.
 const conflictsInARow = 3
 
-// worker keeps the zones of one server.
+// worker keeps the zones of one DNS server in sync.
 type worker struct {
 	w       *Writer
 	target  Target
-	pause   time.Duration              // of the last failure; 0: the last pass went well
-	again   time.Time                  // when what failed is tried anew, with zones that are read anew; zero: nothing failed
+	pause   time.Duration              // 0 if the last pass succeeded
+	again   time.Time                  // when to re-read and retry; zero if nothing failed
 	readAt  time.Time                  // when the zones were last read
-	reading Reading                    // of then, with what was written since; zero: nothing is relied on
-	logged  map[string]map[string]bool // by zone: what was logged and still holds
-	mu      gosync.Mutex               // guards zones and settled
+	reading Reading                    // as last read, plus this writer's changes; zero if invalid
+	logged  map[string]map[string]bool // by zone: conditions that were logged and have not cleared
+	mu      gosync.Mutex               // guards zones and inSyncUntil
 	zones   map[string]*ZoneStatus
-	settled <-chan struct{}                // nothing is left to be written until it is closed; nil: something is
+	settled <-chan struct{}                // closed when new changes are pending; nil if out of sync
 	deleted map[string]deletions           // by zone
-	edits   map[string]map[string]dns.Edit // by zone and name: what another hand has made, as last read, and was not put right since
-	failure string                         // that was last logged
-	silent  []string                       // clusters that did not answer when they were last asked
-	answer  <-chan []string                // those that are still silent, once that is known; nil: nobody was asked again
-	unread  []string                       // clusters of which something was not known at the last pass, the silent ones among them
+	edits   map[string]map[string]dns.Edit // by zone and name; not reverted yet
+	failure string
+	silent  []string        // clusters that failed the last probe
+	answer  <-chan []string // nil if no probe is in flight
+	unread  []string        // clusters not fully known in the last pass, including unreachable ones
 }
 
 func newWorker(w *Writer, t Target) *worker {
@@ -47,7 +47,7 @@ func newWorker(w *Writer, t Target) *worker {
 	return k
 }
 
-// run keeps the zones true until ctx is done. Who begins to lead reads them first.
+// run keeps the zones in sync until ctx is done. It reads them first, since another leader may have changed them.
 func (k *worker) run(ctx context.Context) {
 	k.forget()
 	for ctx.Err() == nil {
@@ -55,7 +55,7 @@ func (k *worker) run(ctx context.Context) {
 		k.w.awaits(err)
 		if err != nil {
 			if !wait(ctx, changed, k.w.c.Patience) && ctx.Err() == nil {
-				k.w.unready(err) // it lasts
+				k.w.unready(err) // only warn if it persists
 			}
 			continue
 		}
@@ -68,7 +68,7 @@ func (k *worker) run(ctx context.Context) {
 		case err == nil:
 			k.pause, k.again = 0, time.Time{}
 		case k.reading.held == nil:
-			wait(ctx, nil, k.backoff()) // news would not make the server answer
+			wait(ctx, nil, k.backoff()) // ignore changes while the server is failing
 			continue
 		case !k.again.After(k.w.c.Now()):
 			k.again = k.w.c.Now().Add(k.backoff())
@@ -81,10 +81,9 @@ func (k *worker) run(ctx context.Context) {
 	}
 }
 
-// forget has the zones read anew before the next change.
+// forget forces a re-read before the next change.
 func (k *worker) forget() { k.reading, k.readAt = Reading{}, time.Time{} }
 
-// untilReading is how long what is held of the zones is relied on.
 func (k *worker) untilReading() time.Duration {
 	next := k.readAt.Add(k.w.c.Recheck)
 	if !k.again.IsZero() && k.again.Before(next) {
@@ -93,8 +92,8 @@ func (k *worker) untilReading() time.Duration {
 	return max(0, next.Sub(k.w.c.Now()))
 }
 
-// passes make the zones true, again where another hand was there first. A name that has changed each time is
-// like any other that cannot be written: what is held of the others holds.
+// passes re-reads and retries after a conflict. A name that conflicts on every attempt is treated like any other failed name, and the
+// observed records of the others stay valid.
 func (k *worker) passes(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		conflict, err := k.pass(ctx)
@@ -106,7 +105,7 @@ func (k *worker) passes(ctx context.Context) error {
 	}
 }
 
-// pass is one round over the zones, and tells whether another hand was there first.
+// pass plans and applies once, and reports whether another writer interfered.
 func (k *worker) pass(ctx context.Context) (conflict bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, k.w.c.Attempt)
 	defer cancel()
@@ -119,9 +118,8 @@ func (k *worker) pass(ctx context.Context) (conflict bool, err error) {
 	return k.learn(plans, outcomes)
 }
 
-// plan takes what is held of the zones, as last read and changed by this writer since, or reads them when that is too long ago. Before
-// anything follows from a reading, the clusters are asked whether they answer: a difference that no news explains may
-// be what another writer knew sooner.
+// plan plans against the observed zones, re-reading them if due. After a read it checks that the watches are current, because an
+// unexplained difference may come from a writer with newer data.
 func (k *worker) plan(ctx context.Context) ([]ZonePlan, error) {
 	fresh := k.reading.held == nil || k.untilReading() == 0
 	if fresh {
@@ -130,7 +128,7 @@ func (k *worker) plan(ctx context.Context) ([]ZonePlan, error) {
 		}
 		k.silent, k.answer = k.w.c.Source.Silent(ctx), nil
 	}
-	w, _, err := k.w.c.Source.Wanted(k.silent) // as late as can be
+	w, _, err := k.w.c.Source.Wanted(k.silent) // as late as possible
 	if err != nil {
 		return nil, err
 	}
@@ -148,9 +146,9 @@ func (k *worker) plan(ctx context.Context) ([]ZonePlan, error) {
 	}), nil
 }
 
-// readAll reads every zone of the server. One that cannot be read holds up none of the others; the error is that none can be.
+// readAll returns an error only if no zone can be read.
 func (k *worker) readAll(ctx context.Context) error {
-	w, _, err := k.w.c.Source.Wanted(nil) // for its names alone
+	w, _, err := k.w.c.Source.Wanted(nil) // only the names are used
 	if err != nil {
 		return err
 	}
@@ -172,8 +170,8 @@ func (k *worker) readAll(ctx context.Context) error {
 	return nil
 }
 
-// withhold plans everything but the deletions of too many names of a cluster: that many at once are likelier a mistake than a
-// wish, and meanwhile the other names have to be right.
+// withhold plans a zone that exceeds the deletion limit, and returns the number of withheld names. A mass deletion is probably a mistake,
+// but must not block other changes.
 func (k *worker) withhold(zone string, w dns.Wanted, refused error) (ZonePlan, int) {
 	o := k.w.c.Options
 	o.LiftDeleteCap = true
@@ -189,7 +187,7 @@ func (k *worker) withhold(zone string, w dns.Wanted, refused error) (ZonePlan, i
 	return p, withheld
 }
 
-// learn takes up what became of the changes.
+// learn updates the observed zones and the status from the results of Apply.
 func (k *worker) learn(plans []ZonePlan, outcomes []Outcome) (conflict bool, err error) {
 	results := map[string]*zoneResult{}
 	for _, p := range plans {
@@ -211,7 +209,7 @@ func (k *worker) learn(plans []ZonePlan, outcomes []Outcome) (conflict bool, err
 		k.deleted[o.Zone].note(o.Changes, o.Err == nil, k.w.c.Now())
 		switch {
 		case o.ofZone && k.reading.blocked[o.Zone] == nil:
-			k.reading.blocked[o.Zone] = o.Err // what it holds now is not known
+			k.reading.blocked[o.Zone] = o.Err // the zone's contents are now unknown
 			r.errs = append(r.errs, o.Err)
 		case o.Err != nil && !o.ofZone:
 			r.errs = append(r.errs, fmt.Errorf("%s: %w", o.Name, o.Err))
@@ -228,21 +226,21 @@ func (k *worker) learn(plans []ZonePlan, outcomes []Outcome) (conflict bool, err
 	return conflict, k.count(plans, results)
 }
 
-// anotherHand tells whether somebody else wrote before a change, or right after it.
+// anotherHand reports whether another writer changed a name just before or after this one.
 func anotherHand(err error) bool {
 	_, before := errors.AsType[*dns.ConflictError](err)
 	_, after := errors.AsType[*dns.OvertakenError](err)
 	return before || after
 }
 
-// zoneResult is what became of one zone in a pass.
+// zoneResult collects the results of one zone in a pass.
 type zoneResult struct {
 	written   []dns.Change
 	conflicts uint64
 	errs      []error
 }
 
-// errorsShown is how many errors of a zone are told; the others are counted.
+// errorsShown is how many errors are listed; the rest are only counted.
 const errorsShown = 3
 
 func (r *zoneResult) err() error {
@@ -253,7 +251,7 @@ func (r *zoneResult) err() error {
 	return errors.Join(shown...)
 }
 
-// hold adds changes that were made to what is held of the zone, all at once: a zone may be large.
+// hold applies written changes to the cached snapshot in one batch, because the zone may be large.
 func (k *worker) hold(zone string, changes []dns.Change) error {
 	if len(changes) == 0 {
 		return nil

@@ -12,65 +12,66 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// Source knows what the zones should hold.
+// Source provides the desired records.
 type Source interface {
-	// Wanted is what is known now where the silent clusters count as not read, and a channel that is closed once it is
-	// something else. An error says what was not read yet: nothing may be written before.
+	// Wanted returns the desired records, treating the given clusters as unread, and a channel that is closed when they change. An error
+	// means that required data has not been read yet, and nothing may be written.
 	Wanted(silent []string) (dns.Wanted, <-chan struct{}, error)
-	// Silent asks every cluster now, and returns those that do not answer, or whose watch does not tell the same: one may have been
-	// cut off without a word. What is known of them may be old; what Wanted says of the others afterwards is not.
+	// Silent probes every cluster, and returns those that are unreachable or whose watch is stale, since a watch can hang without an
+	// error. For all other clusters, Wanted is current afterwards.
 	Silent(ctx context.Context) []string
 }
 
-// Elector lets one process of several write.
+// Elector elects one of several processes as the writer.
 type Elector interface {
-	// Lead calls lead whenever this process leads, with a context that ends when it does not any more, until
-	// ctx is done.
+	// Lead calls lead whenever this process is the leader, until ctx is done. The context passed to lead is cancelled when leadership is
+	// lost.
 	Lead(ctx context.Context, lead func(context.Context)) error
 }
 
-// The pace of a Writer, where a Config names no other.
+// Defaults for the durations in Config.
 const (
-	// DefaultDebounce is how long changes are collected after the first one.
+	// DefaultDebounce is how long changes are batched after the first one.
 	DefaultDebounce = 50 * time.Millisecond
-	// DefaultRecheck is how often a zone is read anew although nothing changed.
+	// DefaultRecheck is how often an unchanged zone is re-read.
 	DefaultRecheck = 5 * time.Minute
-	// DefaultBackoff and DefaultBackoffCap bound the pause after a failure, which doubles.
+	// DefaultBackoff and DefaultBackoffCap bound the exponential backoff after a failure.
 	DefaultBackoff    = 500 * time.Millisecond
 	DefaultBackoffCap = 30 * time.Second
-	// DefaultSettle is the pause after a conflict: the other hand may be a writer that knew sooner.
+	// DefaultSettle is the wait after a conflict, which may come from a writer with newer data.
 	DefaultSettle = 250 * time.Millisecond
-	// DefaultPatience is how soon it is looked whether a cluster is known again.
+	// DefaultPatience is how often unread clusters are checked again.
 	DefaultPatience = 2 * time.Second
-	// DefaultAttempt bounds one reading and one writing of a server's zones.
+	// DefaultAttempt bounds one pass of reading and writing a server's zones.
 	DefaultAttempt = time.Minute
 )
 
-// Config is what a Writer needs.
+// Config configures a Writer. The defaults of Settle, Patience and Attempt are DefaultConflictDelay, DefaultClusterPollInterval and
+// DefaultAttemptTimeout.
 type Config struct {
 	Source  Source
 	Targets []Target
-	Elector Elector // nil: this process always writes
+	Elector Elector // if nil, this process always writes
 	Options dns.Options
 	Now     func() time.Time
 	Random  func() float64 // in [0, 1)
-	Log     *slog.Logger   // nil: silence
+	Log     *slog.Logger   // nil disables logging
 
-	Debounce, Recheck, Backoff, BackoffCap, Settle, Patience, Attempt time.Duration // 0: the defaults
+	Debounce, Recheck, Backoff, BackoffCap, Settle, Patience, Attempt time.Duration // 0 selects the default
 }
 
-// Writer keeps zones true. Make it with New, then Run it.
+// Writer keeps DNS zones in sync with the desired records. Call New, then Run.
 type Writer struct {
 	c       Config
 	workers []*worker
 
 	mu      gosync.Mutex
 	leading bool
-	waiting error  // what is not known yet; nil: all
-	told    string // of that, what was logged
+	waiting error // why Source is not ready, or nil
+	told    string
 }
 
-// New checks the configuration; nothing is asked yet.
+// New validates the configuration and returns a Writer. It does no I/O.
 func New(c Config) (*Writer, error) {
 	if c.Source == nil || len(c.Targets) == 0 || c.Now == nil || c.Random == nil {
 		return nil, errors.New("a DNS writer requires a source of DNS records, a target server, a clock and a random number generator")
@@ -96,8 +97,8 @@ func New(c Config) (*Writer, error) {
 	return w, nil
 }
 
-// Run writes, whenever this process leads, until ctx is done. Each server has a pace of its own: one that is down holds
-// up no other.
+// Run writes whenever this process is the leader, until ctx is done. Servers are synced independently, so one that is down blocks no
+// other.
 func (w *Writer) Run(ctx context.Context) error {
 	if w.c.Elector == nil {
 		w.lead(ctx)
@@ -126,7 +127,6 @@ func (w *Writer) setLeading(leads bool) {
 	w.leading = leads
 }
 
-// awaits notes what has to be known before anything is written; nil: nothing.
 func (w *Writer) awaits(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -135,7 +135,7 @@ func (w *Writer) awaits(err error) {
 	}
 }
 
-// unready says once that nothing is written while something is not known.
+// unready logs, once per distinct error, that nothing can be written yet.
 func (w *Writer) unready(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -145,31 +145,31 @@ func (w *Writer) unready(err error) {
 	}
 }
 
-// ZoneStatus is how well one zone is kept.
+// ZoneStatus is the sync status of one zone.
 type ZoneStatus struct {
 	Server, Zone string
-	LastRead     time.Time // zero: never
-	LastWritten  time.Time // zero: never, or there was nothing to write
-	LastRight    time.Time // when the zone was last known to hold what is wanted, obstacles aside; zero: never
+	LastRead     time.Time // zero if never
+	LastWritten  time.Time // zero if nothing was written yet
+	LastRight    time.Time // when the zone was last in sync, ignoring obstacles; zero if never
 	Serial       uint32    // at LastRead
-	Blind        string    // what cannot be seen of it
+	Blind        string    // what could not be read
 	Changed      uint64    // record sets written
-	Conflicts    uint64    // names that another hand had changed first
-	Drift        uint64    // edits of names of ours by another hand, each counted when a reading first finds it
-	Failures     uint64    // readings and writings that failed
-	Obstacles    int       // names that cannot be published now
-	Withheld     int       // names whose deletion the cap refuses now
-	Err          error     // why it is not right now; nil: it is
+	Conflicts    uint64    // names that another writer changed concurrently
+	Drift        uint64    // external edits of our names, each counted when first seen
+	Failures     uint64    // failed reads and writes
+	Obstacles    int       // names that currently cannot be published
+	Withheld     int       // names currently kept because of the deletion limit
+	Err          error     // why the zone is out of sync, or nil
 }
 
-// Status is that of the whole writer.
+// Status is the status of a Writer.
 type Status struct {
 	Leading bool
-	Waiting error // what was not read yet, so that nothing is written; nil: all was
+	Waiting error // why nothing can be written yet, or nil
 	Zones   []ZoneStatus
 }
 
-// Status tells how well the zones are kept, in the order of the targets and their zones.
+// Status returns the current status, with zones in the order of the targets.
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	out := Status{Leading: w.leading, Waiting: w.waiting}
@@ -180,7 +180,7 @@ func (w *Writer) Status() Status {
 	return out
 }
 
-// Unsettled are the servers whose zones do not hold yet what is known now, in the order of the targets.
+// Unsettled returns the servers whose zones do not have the desired records yet, in the order of the targets.
 func (w *Writer) Unsettled() []string {
 	var out []string
 	for _, k := range w.workers {

@@ -19,7 +19,7 @@ func TestWriterWritesAndFollows(t *testing.T) {
 			t.Errorf("the zone holds %q at first", got)
 		}
 		reads, _ := s.asked()
-		for i := range 5 { // within one debounce
+		for i := range 5 { // within one debounce interval
 			r.clusters.alter(func() { r.clusters.pods[id("w1", i%3)] = fmt.Sprintf("10.9.0.%d", i) })
 		}
 		after(100 * time.Millisecond)
@@ -39,7 +39,7 @@ func TestWriterWritesAndFollows(t *testing.T) {
 	})
 }
 
-// An edit by another hand is put right at the next full reading, and said once.
+// The edit is reverted at the next full read, and logged once.
 func TestWriterDrift(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		s := r.servers[0]
@@ -65,7 +65,6 @@ func TestWriterDrift(t *testing.T) {
 	})
 }
 
-// A conflict has the zone read again, and what is wanted written.
 func TestWriterConflict(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		s := r.servers[0]
@@ -90,7 +89,7 @@ func TestWriterConflict(t *testing.T) {
 	})
 }
 
-// A server that is down is asked ever more seldom, holds up no other, and is written once it is back.
+// A server that is down blocks no other, and is updated when it recovers.
 func TestWriterServerDown(t *testing.T) {
 	down := func(r *rig) { r.servers[0].set(errors.New("connection refused")) }
 	started(t, 2, down, func(r *rig, w *sync.Writer) {
@@ -111,11 +110,10 @@ func TestWriterServerDown(t *testing.T) {
 		if got := r.servers[0].a(t, "bank-0.w1.bank.example.com"); got != "10.9.9.9" {
 			t.Errorf("the server that came back holds %q", got)
 		}
-		golden.Assert(t, r.warnings(), "log-outage.golden") // its end, too: who is told of warnings alone must hear of it
+		golden.Assert(t, r.warnings(), "log-outage.golden") // the recovery is a warning too
 	})
 }
 
-// Before all that it needs was read, nothing is written; a cluster that is not known keeps its records.
 func TestWriterUnread(t *testing.T) {
 	missing := func(r *rig) { r.clusters.missing = errors.New("no record of any cluster was read") }
 	started(t, 1, missing, func(r *rig, w *sync.Writer) {
@@ -143,7 +141,7 @@ func TestWriterUnread(t *testing.T) {
 	})
 }
 
-// A watch that was cut off without a word: its cluster does not answer, and what another writer knew sooner stays.
+// A cluster is unreachable but its watch reports no error. Newer records from another writer must stay.
 func TestWriterSilentCluster(t *testing.T) {
 	started(t, 1, nil, func(r *rig, _ *sync.Writer) {
 		s := r.servers[0]
@@ -155,7 +153,7 @@ func TestWriterSilentCluster(t *testing.T) {
 		other.pods[id("n1", 0)] = "10.7.7.7"
 		writeOnce(t, other, s)
 		after(2*sync.DefaultRecheck + silence)
-		for i := range 10 { // whatever it waits for just then
+		for i := range 10 { // at different points of the probe cycle
 			ip := fmt.Sprintf("10.9.9.%d", i)
 			r.clusters.alter(func() { r.clusters.pods[id("w1", 1)] = ip })
 			after(200 * time.Millisecond)
@@ -192,8 +190,7 @@ func writeOnce(t testing.TB, c *clusters, s *server) {
 	}
 }
 
-// A pod moves while zones are planned, and a writer that runs has written so: whoever looks at the clusters after reading the zone
-// changes nothing, and whoever looked before would undo it.
+// A concurrent writer publishes a pod's new address. Desired records computed after the read change nothing; older ones would revert it.
 func TestPlanBesideAWriter(t *testing.T) {
 	c, s := newClusters(topology(t)), newServer(t, "bank.example.com.")
 	writeOnce(t, c, s)
@@ -210,7 +207,7 @@ func TestPlanBesideAWriter(t *testing.T) {
 	}
 }
 
-// Too many deletes at once are withheld, said once, and hold up nothing else.
+// Withheld deletions are logged once, and block no other change.
 func TestWriterDeleteCap(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		s := r.servers[0]
@@ -233,7 +230,7 @@ func TestWriterDeleteCap(t *testing.T) {
 	})
 }
 
-// An obstacle is said once, again when it returns, and holds up nothing else.
+// The obstacle is logged once, and blocks no other name.
 func TestWriterObstacle(t *testing.T) {
 	foreign := dns.RecordSet{Name: "bank-0.w1.bank.example.com.", Type: dns.TypeA, TTL: 60, Values: []string{"192.0.2.7"}}
 	edit := func(r *rig) { r.servers[0] = newServer(t, "bank.example.com.", foreign) }
@@ -250,7 +247,7 @@ func TestWriterObstacle(t *testing.T) {
 	})
 }
 
-// TestOvertaken: a change that another writer has changed before it was proven is no failure; the zone is read anew at once.
+// A change that is overwritten before it is verified counts as a conflict, not a failure.
 func TestOvertaken(t *testing.T) {
 	started(t, 1, nil, func(r *rig, w *sync.Writer) {
 		s := r.servers[0]

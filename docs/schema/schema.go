@@ -1,7 +1,7 @@
-// Package schema carries the JSON Schema of a topology file, as generated from the types of package regions.
+// Package schema embeds the JSON Schema of a topology file, which is generated from the types in package regions. See [Topology].
 package schema
 
-import _ "embed" // the schema
+import _ "embed" // for go:embed
 
 //go:generate -command schemagen go run quorate.dev/quorate/cmd/internal/schemagen
 //go:generate schemagen topology.schema.json ../../regions/topology.go ../../regions/rollout.go ../../regions/tls.go
@@ -10,7 +10,7 @@ import _ "embed" // the schema
 // topology is the generated schema.
 //
 //go:embed topology.schema.json
-var topology string // filled by go:embed, which takes a variable
+var topology string
 
-// Topology is the JSON Schema (draft 2020-12) of a topology file.
+// Topology returns the JSON Schema (draft 2020-12) of a topology file.
 func Topology() string { return topology }

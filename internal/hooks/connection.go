@@ -9,14 +9,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// connection says how the commands of a profile connect to the database: with certificates or without.
+// connection is the plain or the secure entry of a profile's connections field.
 type connection struct {
 	Scheme     string   `yaml:"scheme"`     // {scheme} in any value
-	Parameters string   `yaml:"parameters"` // {parameters} in any value
-	Arguments  []string `yaml:"arguments"`  // the element {arguments} of a list is replaced by all of them
+	Parameters string   `yaml:"parameters"` // replaces {parameters}
+	Arguments  []string `yaml:"arguments"`  // replaces the list element {arguments}
 }
 
-// argumentsItem may have a prefix, which takes the place of the dashes: --dest-{arguments} makes --dest-cert of --cert.
+// argumentsItem may have a prefix that replaces the leading dashes: --dest-{arguments} turns --cert into --dest-cert.
 const argumentsItem = "{arguments}"
 
 // ConnectionOptions are the topology's settings that determine how commands connect to the replicas.
@@ -29,8 +29,8 @@ type ConnectionOptions struct {
 	UserBase bool
 }
 
-// connect removes the field connections from a profile's document, and inserts one of its entries wherever it is referenced:
-// the one with certificates if there is a directory of them.
+// connect removes the connections field from a profile document and substitutes one of its entries for the placeholders: the secure entry
+// if certDir is set, otherwise the plain one.
 func connect(document []byte, opts ConnectionOptions) ([]byte, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(document, &root); err != nil || len(root.Content) == 0 {
@@ -58,7 +58,7 @@ func connect(document []byte, opts ConnectionOptions) ([]byte, error) {
 	return document, nil
 }
 
-// within tells the connection where its certificates are.
+// within expands {certificates}.
 func (c connection) within(opts ConnectionOptions) connection {
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(opts.CertFiles)) {
@@ -72,7 +72,7 @@ func (c connection) within(opts ConnectionOptions) connection {
 	return c
 }
 
-// write fills in a value and everything inside it.
+// write expands the placeholders in a node, recursively.
 func (c connection) write(node *yaml.Node, in *strings.Replacer) {
 	var content []*yaml.Node
 	for _, child := range node.Content {

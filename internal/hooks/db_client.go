@@ -2,23 +2,23 @@ package hooks
 
 import "slices"
 
-// Client is a program in the database's container with which people work by hand.
+// Client is the command-line client in the database container, for manual use.
 type Client struct {
 	Argv []string `yaml:"argv"`
-	// Shell: without more arguments it reads one statement after the other.
+	// Shell is true if the client is interactive when run without further arguments.
 	Shell bool `yaml:"shell"`
-	// Statement comes before a statement, in the same argument. It is empty if the program takes none there.
+	// Statement is the prefix of an argument that carries a statement, or empty if the client has none.
 	Statement string `yaml:"statement"`
-	// Example has arguments that show how to call a program without a shell.
+	// Example has sample arguments for a non-interactive client.
 	Example string `yaml:"example"`
 }
 
-// Command returns the argument vector for one replica, with more arguments. host is its stable name.
+// Command returns the argv for the replica whose stable DNS name is host, with more appended.
 func (c Client) Command(host string, port int, more ...string) []string {
 	return slices.Concat(expandAll(c.Argv, host, port), more)
 }
 
-// Usage returns how to call it.
+// Usage returns a sample quorate command that runs the client.
 func (c Client) Usage() string {
 	if c.Shell {
 		return "quorate sql"

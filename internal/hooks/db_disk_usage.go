@@ -2,20 +2,18 @@ package hooks
 
 import "fmt"
 
-// Stores says how to ask a database how full its disks and how busy its replicas are. It is for databases in which other
-// replicas take over the data and the load of one that is gone.
+// Stores reads disk and CPU usage, for databases that move the data and load of a lost replica to the others.
 type Stores struct {
 	// Show prints a row for each disk, as CSV (RFC 4180).
 	Show Hook `yaml:"show"`
-	// Address is the column that begins with a replica's name. The next three are in bytes.
+	// Address is the column that starts with the replica's DNS name. Capacity, Available and Used are columns in bytes.
 	Address   string `yaml:"address"`
 	Capacity  string `yaml:"capacity"`
 	Available string `yaml:"available"`
 	Used      string `yaml:"used"`
-	// Full is the part of a disk up to which the database places copies there, between 0 and 1.
+	// Full is the fraction of a disk above which the database places no more data on it.
 	Full float64 `yaml:"full"`
-	// Busy is the column with the part of its processors that a replica uses. Busiest is the highest value that is still fine
-	// in the long run. Both are between 0 and 1.
+	// Busy is the column with a replica's CPU utilisation, and Busiest is its highest sustainable value. Both are between 0 and 1.
 	Busy    string  `yaml:"busy"`
 	Busiest float64 `yaml:"busiest"`
 }

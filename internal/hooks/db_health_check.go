@@ -6,20 +6,18 @@ import (
 	"time"
 )
 
-// Gate checks whether the database is healthy and complete. It has commands that each print a table of the database's members,
-// over all clusters, and the rules that the rows must meet. One replica of every cluster is asked. The gate opens if two
-// checks, Interval apart, find nothing wrong anywhere.
+// Gate is the database health check: commands that print tables of the members in all clusters, and the rules that the rows must meet.
+// One replica per cluster is queried. It passes if two checks, Interval apart, find no problem.
 type Gate struct {
 	Tables []Table `yaml:"tables"`
-	// Interval is the shortest time between the two checks, as a Go duration. It must be longer than the database takes to
-	// update its tables.
+	// Interval is the minimum time between the two checks, as a Go duration. It must exceed the refresh period of the tables.
 	Interval string `yaml:"interval"`
 }
 
-// IntervalDuration returns Interval, which is valid in a profile from LoadProfile.
+// IntervalDuration returns the parsed Interval, which LoadProfile has validated.
 func (g Gate) IntervalDuration() time.Duration { return mustDuration(g.Interval) }
 
-// WhileFull returns the gate that also opens for a database that takes no writes for lack of space, and has no other trouble.
+// WhileFull returns a copy that also passes if the only problem is that the database has exceeded its quota.
 func (g Gate) WhileFull() Gate {
 	g.Tables = slices.Clone(g.Tables)
 	for i := range g.Tables {

@@ -13,63 +13,61 @@ const (
 	FormatJSON = "json" // one JSON document with a list of objects (RFC 8259)
 )
 
-// Table is a command that prints what the database knows about its members, one row each, together with the rules by which the
-// rows are judged. Columns of JSON rows are fields; nested ones are separated by dots (Status.header.member_id). Numbers stay
-// as they are written, so that no 64-bit ID loses digits.
+// Table is a command that prints one row per database member, and the rules that the rows must meet. JSON columns are field paths, such
+// as Status.header.member_id. Numbers are kept as text, so that 64-bit IDs lose no precision.
 type Table struct {
-	// Name says in messages what the rows are, for example members.
+	// Name describes the rows in messages, such as "members".
 	Name    string   `yaml:"name"`
 	Argv    []string `yaml:"argv"`    // as in Hook
-	Timeout string   `yaml:"timeout"` // a Go duration, the time limit of one check
+	Timeout string   `yaml:"timeout"` // a Go duration, per check
 	Format  string   `yaml:"format"`  // FormatCSV or FormatJSON
-	// Rows is the path of the list in a JSON document; empty: the document is the list.
+	// Rows is the path of the list in a JSON document, or empty if the document is the list.
 	Rows string `yaml:"rows"`
 	// Key is the column that identifies a member. KeyValue is its value for a replica, with the placeholders of Hook. Every
 	// expected replica must have a row.
 	Key      string `yaml:"key"`
 	KeyValue string `yaml:"keyValue"`
-	// KeyAfter is the text before the part of Key that counts, such as :// in a URL.
+	// KeyAfter is a delimiter, such as ://. Only the part of Key after it is compared.
 	KeyAfter string `yaml:"keyAfter"`
-	// OwnKey replaces the three with manifests of the user's own; nil: they hold there too.
+	// OwnKey, if set, overrides Key, KeyValue and KeyAfter with a user base.
 	OwnKey *struct {
 		Key      string `yaml:"key"`
 		KeyValue string `yaml:"keyValue"`
 		KeyAfter string `yaml:"keyAfter"`
 	} `yaml:"ownKey" json:"-"`
-	// Exact forbids rows other than those of the expected replicas, and two rows for one of them. Without it, other rows count
-	// as long as their True columns are true; if not, they are former members. If a replica has two rows, the last one counts.
+	// Exact requires exactly one row per expected replica, and no others. Otherwise, other rows are evaluated if their True columns are
+	// true and ignored as previous members if not, and a replica's last row is used.
 	Exact bool `yaml:"exact"`
 
 	True []string `yaml:"mustBeTrue"`
-	Zero []string `yaml:"mustBeZero"` // a number; zero or missing in every row that counts
-	// Missed are those columns of Zero that count what members lack. They are not zero while some members are away with their
-	// whole cluster.
+	Zero []string `yaml:"mustBeZero"` // must be zero or missing in every evaluated row
+	// Missed are the Zero columns that count missing data copies. They are non-zero while a cluster is unavailable.
 	Missed []string `yaml:"countsMissing"`
-	Empty  []string `yaml:"mustBeEmpty"` // missing, null, false, or without content
-	// Agree are columns that must have the same value in every row, and the value must be neither missing nor zero.
+	Empty  []string `yaml:"mustBeEmpty"` // must be missing, null, false or empty
+	// Agree are columns that must have the same non-zero value in every row.
 	Agree []string `yaml:"mustAgree"`
-	// Same are columns whose values, row by row, must be the same in the answers of all clusters.
+	// Same are columns whose values must match, row by row, across the output of all clusters.
 	Same []string `yaml:"sameEverywhere"`
 
-	// Words are the words for a column in messages. For a column in True, Zero or Empty they say what is wrong with the member
-	// if the rule is broken (is not healthy), and for one in Agree they say what the column is (the leader).
+	// Words has the message text per column. For True, Zero and Empty it describes the failure ("is not healthy"); for Agree it names the
+	// value ("the leader").
 	Words map[string]string `yaml:"words"`
-	// Because is the column that may say why a rule is broken in the same row.
+	// Because is the column that may give the reason for a failure in the same row.
 	Because string `yaml:"because"`
-	// WhileFull says how the table shows that the database takes no writes for lack of space; nil: it does not.
+	// How the table shows a quota alarm, if it does.
 	WhileFull *WhileFull `yaml:"whileFull" json:",omitempty"`
-	// MayBeFull: that alone breaks no rule (Gate.WhileFull).
+	// MayBeFull tolerates a quota alarm. Gate.AllowingQuotaAlarm sets it.
 	MayBeFull bool `yaml:"-" json:"-"`
 }
 
-// WhileFull is how a table looks while the database is full, and has no other trouble.
+// WhileFull describes a health table whose only problem is an exceeded storage quota.
 type WhileFull struct {
-	// Column matches the regular expression Says. If it is a list, every entry does.
+	// Column must match the regular expression Says. If it is a list, every entry must.
 	Column string `yaml:"column"`
 	Says   string `yaml:"says"`
-	// Excuses is the column of True or Empty whose rule is broken because of that.
+	// Excuses is the True or Empty column whose rule fails because of the alarm.
 	Excuses string `yaml:"excuses"`
-	// ExitCode is the one with which the command ends then.
+	// ExitCode is the command's exit code during the alarm.
 	ExitCode int `yaml:"exitCode"`
 }
 
@@ -87,18 +85,18 @@ func (w *WhileFull) check(place string, t Table) []error {
 	return nil
 }
 
-// Command returns the argument vector that asks one replica about all members.
+// Command returns the argv that queries one replica about all members.
 func (t Table) Command(host string, port int) []string { return expandAll(t.Argv, host, port) }
 
-// Expected returns the value of column Key for the replica with that stable name.
+// Expected returns the value of the Key column for the replica whose stable DNS name is host.
 func (t Table) Expected(host string, port int) string {
 	return ExpandPlaceholders(t.KeyValue, host, port)
 }
 
-// TimeoutDuration returns Timeout, which is valid in a profile from LoadProfile.
+// TimeoutDuration returns the parsed Timeout, which LoadProfile has validated.
 func (t Table) TimeoutDuration() time.Duration { return mustDuration(t.Timeout) }
 
-// Columns returns the columns that a CSV answer must have.
+// Columns returns the columns that CSV output must have.
 func (t Table) Columns() []string {
 	columns := slices.Concat([]string{t.Key}, t.True, t.Zero, t.Empty, t.Agree, t.Same)
 	if t.Because != "" {

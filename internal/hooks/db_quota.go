@@ -6,40 +6,40 @@ import (
 	"slices"
 )
 
-// Space says how to ask a database how large the data of each member is, if it stops taking writes at a limit of its own.
+// Space read each member's data size, for a database that rejects writes once it exceeds its storage quota.
 type Space struct {
-	// Show prints a JSON list with a row for each member. It may fail, and still print the rows of those that answer.
+	// Show prints a JSON list with a row per member. It may fail and still print the rows of reachable members.
 	Show Hook `yaml:"show"`
-	// Address is the column with a URL that has the replica's name. The next three are in bytes: the size of its data, the part of that
-	// which is not free for new data, and the limit.
+	// Address is the column with the replica's URL. Size, InUse and Quota are the columns with its total size, used size and quota in
+	// bytes.
 	Address string `yaml:"address"`
 	Size    string `yaml:"size"`
 	InUse   string `yaml:"inUse"`
 	Quota   string `yaml:"quota"`
-	// Errors is the column that matches the regular expression Alarm while the database takes no writes for lack of space.
+	// Errors is the column that matches the regular expression Alarm while the quota alarm is active.
 	Errors string `yaml:"errors"`
 	Alarm  string `yaml:"alarm"`
-	// Revision is the column with the number that stands for {revision} in WayOut.
+	// Revision is the column whose value replaces {revision} in the advice.
 	Revision string `yaml:"revision"`
-	// Disarm has the database take writes again. It prints a line for each alarm that it ends, those that do not match Alarm too.
+	// Disarm re-enables writes. It prints a line for each cleared alarm, including those that do not match Alarm.
 	Disarm Hook `yaml:"disarm"`
-	// WayOut is for people, so it is not part of the definition that a saved plan was made with.
+	// The advice is only displayed, so it is not part of the profile's digest.
 	WayOut WayOut `yaml:"wayOut" json:"-"`
 }
 
-// WayOut is what people do about a database that is full. All commands are arguments of the profile's Client.
+// WayOut has the manual steps for a database that exceeded its quota. All commands are arguments of the profile's Client.
 type WayOut struct {
-	// Alarm is what the database calls that state, and Field the field of the topology that sets the limit.
+	// Alarm is the name of the quota alarm, and Field is the topology field that sets the quota.
 	Alarm string `yaml:"alarm"`
 	Field string `yaml:"field"`
-	// BaseField replaces Field if the topology has a base, whose manifests set the limit.
+	// BaseField replaces Field with a user base, whose manifests set the quota.
 	BaseField string `yaml:"baseField"`
-	// Delete removes data, and Compact frees the space of what was deleted or overwritten.
+	// Delete deletes data, and Compact frees the space of deleted or overwritten data.
 	Delete  string `yaml:"delete"`
 	Compact string `yaml:"compact"`
-	// Defragment makes the data of the member in which it runs as small as what is in use. The member serves nobody meanwhile.
+	// Defragment shrinks the local member's data to its used size. The member serves no requests meanwhile.
 	Defragment string `yaml:"defragment"`
-	// Disarm has the database take writes again.
+	// Disarm re-enables writes.
 	Disarm string `yaml:"disarm"`
 }
 

@@ -7,28 +7,27 @@ import (
 	"slices"
 )
 
-// Replication says how to read and set the rules of a database that places its voters by rules. Only the rule for data without
-// a rule of its own is set.
+// Replication describes how to read and set a database's replication rules. quorate only sets the default rule.
 type Replication struct {
-	// Setting is the name of what Set changes, for people.
+	// Setting is the display name of what Set changes.
 	Setting string `yaml:"setting" json:"-"`
 	// Show prints the rules as CSV (RFC 4180).
 	Show Hook `yaml:"show"`
-	// Name and Rule are columns: what a rule is for, and its text.
+	// Name and Rule are the columns with a rule's target and its text.
 	Name string `yaml:"name"`
 	Rule string `yaml:"rule"`
-	// Voters are regular expressions with one group, which is the number of voters in a rule. The first match counts. A rule
-	// that none of them matches inherits its number from another one.
+	// Voters are regular expressions whose single group captures a rule's voter count. The first match is used. A rule without a match
+	// inherits its count.
 	Voters []string `yaml:"voters"`
 	// OneRegion matches a rule that keeps all voters in one region.
 	OneRegion string `yaml:"oneRegion"`
-	// Internal matches the names of rules that are not for the users' data.
+	// Internal matches the names of rules for system data.
 	Internal string `yaml:"internal"`
-	// Default is the name of the rule for data without a rule of its own.
+	// Default is the name of the default rule.
 	Default string `yaml:"default"`
-	// Fresh is the number of voters that Default has in a new database.
+	// Fresh is the voter count of Default in a new database.
 	Fresh int `yaml:"fresh"`
-	// Set changes the number of voters of Default to {target} in its Argv.
+	// Set changes the voter count of Default to {target}.
 	Set Hook `yaml:"set"`
 }
 
@@ -50,10 +49,10 @@ func (r Replication) check(place string, port int) []error {
 	return errs
 }
 
-// Placement is a command whose value is the number of ranges that would lose their quorum with one region.
+// Placement is a command that counts the ranges that would lose quorum if one region failed.
 type Placement struct {
 	Hook `yaml:",inline"`
-	// Internal is the number of voters that the database gives its own data, whatever the rules of the users say.
+	// Internal is the voter count of system ranges, regardless of user rules.
 	Internal int `yaml:"internal"`
 }
 
@@ -69,11 +68,11 @@ func (h Hooks) checkPlacement(port int) []error {
 	return errs
 }
 
-// Voters is a command whose JSON answer lists the members of a database.
+// Voters is a command that lists the database's members as JSON, to count the voters.
 type Voters struct {
 	Hook `yaml:",inline"`
 	Rows string `yaml:"rows"` // as in Table
-	// Unless is a column that is true for members without a vote.
+	// Unless is a column that is true for non-voting members.
 	Unless string `yaml:"unless"`
 	// Of is the name of the list in messages.
 	Of string `yaml:"of"`

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Audit writes numbers into a database and reads them back, so that a drill can tell whether acknowledged writes are lost.
+// Audit writes numbers to a database and reads them back, so that a drill can detect lost acknowledged writes.
 type Audit struct {
-	// Prepare runs before the first write; nil: not needed.
+	// Prepare is optional and runs before the first write.
 	Prepare *Hook `yaml:"prepare"`
 	// Write writes one number, which is {target} in its Argv.
 	Write Hook `yaml:"write"`
-	// Read prints all numbers that were written. Its Value matches each of them.
+	// Read prints all written numbers. Its Value matches each of them.
 	Read Hook `yaml:"read"`
 	// Remove deletes the numbers, and everything that Prepare created.
 	Remove Hook `yaml:"remove"`

@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// Shadowing is about a client that exits if it gets a flag for which its container has a variable. Manifests of others set such variables
-// for people who work in the pod, and an image without a shell has nothing with which to unset one.
+// Shadowing describes a client that exits if a flag and its environment variable are both set. Third-party manifests set such variables
+// for interactive use, and an image without a shell cannot unset them.
 type Shadowing struct {
-	// Says is a regular expression for what the client says then. Its group is the flag's name as variables have it: DIAL_TIMEOUT.
+	// Says is a regular expression for the client's error. Its group captures the flag in variable form, such as DIAL_TIMEOUT.
 	Says string `yaml:"says"`
-	// Address is the flag that says whom the client asks. A variable stands in for it only where its value contains Own.
+	// Address is the client's endpoint flag. It is only dropped in favour of the variable if its value contains Own.
 	Address string `yaml:"address"`
 	Own     string `yaml:"own"`
-	// Answers is done if a member answers at {host}, and works without that flag. It cannot tell which member.
+	// Answers succeeds if any member responds at {host}, and does not use the Address flag. It cannot identify the member.
 	Answers Hook `yaml:"answers"`
 }
 
-// Flag returns the flag of which the client has complained, or "" if it has not.
+// Flag returns the flag named in the client's conflict error, or "".
 func (s *Shadowing) Flag(stderr string) string {
 	if s == nil {
 		return ""
@@ -31,8 +31,8 @@ func (s *Shadowing) Flag(stderr string) string {
 	return "--" + strings.ReplaceAll(strings.ToLower(match[1]), "_", "-")
 }
 
-// Without returns the command without a flag, so that the container's variable counts. It reports false if the command has no such flag, or
-// if it would then ask somebody else.
+// Without returns argv without a flag, so that the environment variable applies. It returns false if the flag is absent or if the command
+// would then query a different member.
 func (s *Shadowing) Without(argv []string, flag string) ([]string, bool) {
 	at := slices.IndexFunc(argv, func(arg string) bool { return arg == flag || strings.HasPrefix(arg, flag+"=") })
 	if flag == "" || at < 0 || flag == s.Address && !strings.Contains(argv[at], s.Own) {

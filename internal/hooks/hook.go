@@ -9,23 +9,22 @@ import (
 	"time"
 )
 
-// Hook is a command that runs inside the database's container, as an argument vector and never through a shell. In Argv, {host}
-// is the replica's stable name without the final dot, {pod} and {cluster} are its first and second label, and {port} is the
-// profile's SeedPort.
+// Hook is a command that runs in the database container, without a shell. In Argv, {host} is the replica's stable DNS name without the
+// trailing dot, {pod} and {cluster} are its first two labels, and {port} is the profile's SeedPort.
 type Hook struct {
 	Argv []string `yaml:"argv"`
-	// AlreadyDone is a regular expression. Output that matches it means success, whatever the exit code.
+	// AlreadyDone is a regular expression. Matching output means success, regardless of the exit code.
 	AlreadyDone string `yaml:"alreadyDone"`
-	// Value is a regular expression with one group, which is the value that the hook reads from the output.
+	// Value is a regular expression whose single group captures the hook's result.
 	Value string `yaml:"value"`
 	// Timeout is a Go duration.
 	Timeout string `yaml:"timeout"`
 }
 
-// Command returns the argument vector for one replica. host is its stable name, with or without the final dot.
+// Command returns the argv for the replica whose stable DNS name is host. A trailing dot is ignored.
 func (h Hook) Command(host string, port int) []string { return expandAll(h.Argv, host, port) }
 
-// TimeoutDuration returns Timeout, which is valid in a profile from LoadProfile.
+// TimeoutDuration returns the parsed Timeout, which LoadProfile has validated.
 func (h Hook) TimeoutDuration() time.Duration { return mustDuration(h.Timeout) }
 
 func (h Hook) check(place string, port int) []error {
@@ -43,7 +42,7 @@ func (h Hook) check(place string, port int) []error {
 	return errs
 }
 
-// checkCommand checks what hooks and gates have in common.
+// checkCommand validates the fields that hooks and health tables share.
 func checkCommand(place string, argv []string, timeout string, port int) []error {
 	var errs []error
 	if len(argv) == 0 {
@@ -95,7 +94,6 @@ func ExpandPlaceholders(s, host string, port int) string {
 	return s
 }
 
-// mustDuration reads a duration that check has accepted. It returns 0 for any other text.
 func mustDuration(s string) time.Duration {
 	d, err := time.ParseDuration(s)
 	if err != nil {

@@ -8,10 +8,9 @@ import (
 	"strings"
 )
 
-// This file has what the expressions of a single hook find in the output of its command. Output that is harder to read, such as
-// tables, is read in kustomize/answers.
+// This file matches a hook's regular expressions against its output. Package kustomize/answers parses structured output.
 
-// Done reports whether the output says that the hook's work was already done.
+// Done reports whether the output matches AlreadyDone.
 func (h Hook) Done(output string) bool {
 	if h.AlreadyDone == "" {
 		return false
@@ -20,7 +19,7 @@ func (h Hook) Done(output string) bool {
 	return err == nil && re.MatchString(output)
 }
 
-// Extract returns the value that the hook reads from its output.
+// Extract returns the group that Value captures in the output.
 func (h Hook) Extract(output string) (string, error) {
 	re, err := regexp.Compile(h.Value)
 	if err != nil {
@@ -33,7 +32,7 @@ func (h Hook) Extract(output string) (string, error) {
 	return m[1], nil
 }
 
-// Found returns the sentences to which an answer leads, except those about hosts that are only away for now: they come back.
+// Found returns a message for each match in the output, except for unavailable hosts, which are expected to return.
 func (o Obstacle) Found(stdout string, away ...string) []string {
 	var out []string
 	for _, m := range regexp.MustCompile(o.Value).FindAllStringSubmatch(stdout, -1) {
@@ -44,7 +43,7 @@ func (o Obstacle) Found(stdout string, away ...string) []string {
 	return out
 }
 
-// hostOf returns the host to which a value belongs. It is empty if the answer does not say.
+// hostOf returns the host that a value belongs to, or "" if the output does not show it.
 func (o Obstacle) hostOf(value, stdout string) string {
 	if o.Host == "" {
 		return ""
@@ -56,7 +55,7 @@ func (o Obstacle) hostOf(value, stdout string) string {
 	return m[1]
 }
 
-// Answer returns the sentences to which an answer leads, or one that says that there was no answer.
+// Answer returns the result of ParseWarnings or, if the query failed, a warning that the check could not run.
 func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
 	switch {
 	case err == nil:
@@ -69,7 +68,7 @@ func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
 		"may be blocked. Do this check manually", o.Asks, why)}
 }
 
-// Numbers returns the numbers that Read has printed.
+// Numbers returns the numbers in the output of Read.
 func (a Audit) Numbers(output string) (map[int]bool, error) {
 	re, err := regexp.Compile(a.Read.Value)
 	if err != nil {

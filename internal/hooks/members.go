@@ -8,63 +8,63 @@ import (
 	"strings"
 )
 
-// Members says how a database gets to know its members.
+// Members describes how a database's membership is configured and changed.
 type Members struct {
-	// ListedIn is the beginning of an argument of every replica that lists all members, separated by commas, such as
-	// --initial-cluster=. The list is only used at the first start. Another list would restart every replica and add none:
-	// adding and removing members are operations of their own. Empty: the database finds its members by itself.
+	// ListedIn is the prefix of the argument with the comma-separated initial member list, such as --initial-cluster=. The list is only
+	// used at the first start, so changing it would restart every replica and add none. It is empty if the database discovers its
+	// members.
 	ListedIn string `yaml:"listedIn"`
-	// ListedAs is one member in that list, with the placeholders of Hook. With spec.membership dynamic, runs write the list.
+	// ListedAs is the format of one list entry, with the placeholders of Hook. With dynamic spec.membership, quorate writes the list.
 	ListedAs string `yaml:"listedAs"`
-	// List prints all members. It alone tells whether one of the commands below has had its effect.
+	// List prints all members. It is the only source of truth for the effect of the commands below.
 	List *MemberTable `yaml:"list"`
-	// PreAdd makes the database expect a new replica before its pod is created. It runs in the container of another replica,
-	// but {host}, {pod} and {cluster} are those of the new one. PostAdd gives the replica its vote after it has started.
+	// PreAdd registers a new replica before its pod is created. It runs in another replica, but {host}, {pod} and {cluster} refer to the
+	// new one. PostAdd promotes the started replica to voter.
 	PreAdd  *Hook `yaml:"preAdd"`
 	PostAdd *Hook `yaml:"postAdd"`
-	// PreRemove removes a member before its replica goes, and is repeated until the member is gone. TakeBack lets one stay that is still
-	// leaving; nil: none is for long. Both run in a replica that stays. {target} is the member, as in Handover.
+	// PreRemove removes the member {target} before its pod is deleted, and is repeated until the member is gone. TakeBack cancels a
+	// removal in progress, and is nil if removals are immediate. Both run in a remaining replica.
 	PreRemove *Hook `yaml:"preRemove"`
 	TakeBack  *Hook `yaml:"takeBack"`
-	// Remaining is a regular expression for what PreRemove prints of each member. Its group is how many copies of data that still has.
+	// Remaining is a regular expression whose group captures each member's remaining data copies in the output of PreRemove.
 	Remaining string `yaml:"remaining"`
-	// Checks describes the checks that PreRemove runs; nil: it has none.
+	// Checks describes the checks that PreRemove runs, if any.
 	Checks *RemovalChecks `yaml:"checks"`
-	// Draining prints the members that are draining; Value matches the ID of each. After TakeBack, such a member needs a restart.
+	// Draining prints the draining members; Value matches each ID. After TakeBack, such a member needs a restart.
 	Draining *Hook `yaml:"draining"`
-	// ClusterName describes the flag with the cluster's name; nil: no command needs one.
+	// ClusterName describes the cluster name flag, if any command needs it.
 	ClusterName *ClusterName `yaml:"clusterName"`
-	// Together: PreRemove gets all members that leave at once, so that no data moves to one that leaves next.
+	// Together passes all removed members to PreRemove at once, so that no data moves to a member that is removed next.
 	Together bool `yaml:"together"`
-	// NotYet is a regular expression for what these commands print if they may succeed a little later.
+	// NotYet is a regular expression that matches the retryable errors of these commands.
 	NotYet string `yaml:"notYet"`
-	// Address says how to tell the other members that a member's address has changed; nil: the member tells them itself.
+	// Address describes how to update a member's peer address. It is nil if members announce a new address themselves.
 	Address *Address `yaml:"address"`
-	// Recovery says how to replace members while others are down or corrupt; nil: the database has no such restrictions.
+	// Recovery describes how to replace members while others are down or corrupt. It is nil if no restrictions apply.
 	Recovery *Recovery `yaml:"recovery" json:",omitempty"`
 }
 
-// Address reads and changes the address at which the other members look for a member. Both commands run in the container of any
-// replica; {host}, {pod} and {cluster} are those of the member.
+// Address reads and updates a member's peer address. Both commands can run in any replica; {host}, {pod} and {cluster} refer to the
+// member.
 type Address struct {
-	// Ask prints all members as JSON. Rows, Key and KeyValue are as in Table.
+	// Ask prints all members as JSON. Rows, Key and KeyValue are as in HealthTable.
 	Ask      Hook   `yaml:"ask"`
 	Rows     string `yaml:"rows"`
 	Key      string `yaml:"key"`
 	KeyValue string `yaml:"keyValue"`
 	Member   string `yaml:"member"` // the column of {target} in Change
-	Column   string `yaml:"column"` // the column of the address, which should be Value
+	Column   string `yaml:"column"` // the address column, which should equal Value
 	Value    string `yaml:"value"`
-	Unless   string `yaml:"unless"` // a column that is true of members whose address must not be changed
+	Unless   string `yaml:"unless"` // a column that is true if the address must not be changed
 	Change   Hook   `yaml:"change"`
 }
 
-// Name returns the database's name for the replica with that stable name.
+// Name returns the database's name for the replica whose stable DNS name is host.
 func (a Address) Name(host string, port int) string {
 	return ExpandPlaceholders(a.KeyValue, host, port)
 }
 
-// Wanted returns the address at which the others should find the replica with that stable name.
+// Wanted returns the peer address that the replica host should have.
 func (a Address) Wanted(host string, port int) string { return ExpandPlaceholders(a.Value, host, port) }
 
 func (a Address) check(place string, port int) []error {
@@ -75,8 +75,7 @@ func (a Address) check(place string, port int) []error {
 	return errs
 }
 
-// Listed returns the members that a pod template lists, sorted. found is false if no container has the argument, or if the
-// database does not need one.
+// Listed returns the sorted member list in a pod template. found is false if no container has the argument or the database needs none.
 func (m Members) Listed(podTemplate map[string]any) (members []string, found bool) {
 	if m.ListedIn == "" {
 		return nil, false

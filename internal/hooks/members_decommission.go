@@ -22,12 +22,12 @@ type RemovalChecks struct {
 	Hint string `yaml:"hint" json:"-"`
 }
 
-// IsBlocked reports whether the output says that the data of the members cannot be placed elsewhere.
+// IsBlocked reports whether the output shows that the members' data cannot be moved elsewhere.
 func (c *RemovalChecks) IsBlocked(output string) bool {
 	return c != nil && regexp.MustCompile(c.Blocked).MatchString(output)
 }
 
-// IsUnsupported reports whether the output says that this version has no such checks.
+// IsUnsupported reports whether the output shows that this version has no such checks.
 func (c *RemovalChecks) IsUnsupported(output string) bool {
 	return c != nil && regexp.MustCompile(c.Unsupported).MatchString(output)
 }
@@ -49,7 +49,8 @@ type ClusterName struct {
 	Flag string `yaml:"flag"`
 	// Commands is a regular expression for the command lines that need the flag.
 	Commands string `yaml:"commands"`
-	// Unresolved are the arguments to pass instead if the pod template does not show the value, which may come from a ConfigMap.
+	// Unresolved are the arguments to pass instead if the value is not in the pod template, for example because it comes from a
+	// ConfigMap.
 	Unresolved []string `yaml:"unresolved"`
 }
 

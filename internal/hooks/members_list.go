@@ -9,25 +9,25 @@ import (
 	"strings"
 )
 
-// MemberTable is a command that prints all members of the database, one row each, as in Table. The other fields name columns; a
-// database that has no such column leaves the field out.
+// MemberTable is a command that prints one row per database member, as in HealthTable. The other fields name columns, and are empty if
+// the database has no such column.
 type MemberTable struct {
 	Hook   `yaml:",inline"`
 	Format string `yaml:"format"`
 	Rows   string `yaml:"rows"`
-	// Member is the member's ID, and {target} of the commands that change members.
+	// Member is the member ID, which is {target} in membership commands.
 	Member string `yaml:"member"`
-	// Address is where the others look for it: a URL, host:port, or a list of which the first counts.
+	// Address is the peer address: a URL, host:port, or a list whose first entry is used.
 	Address string `yaml:"address"`
-	// Started is empty until the member has run, Live is true while it runs, and Learner is true until it has a vote.
+	// Started is empty until the member has started. Live is true while it runs, and Learner until it is promoted to voter.
 	Started string `yaml:"started"`
 	Live    string `yaml:"live"`
 	Learner string `yaml:"learner"`
-	// State has the value Leaving while the member hands its data to others, and Gone afterwards.
+	// State has the value Leaving while the member is being decommissioned, and Gone afterwards.
 	State   string `yaml:"state"`
 	Leaving string `yaml:"leaving"`
 	Gone    string `yaml:"gone"`
-	// Holds counts its copies of data.
+	// Holds is the number of data copies on the member.
 	Holds string `yaml:"holds"`
 }
 
@@ -42,21 +42,21 @@ func (t MemberTable) check(place string, port int) []error {
 	return errs
 }
 
-// CanRemove reports whether the profile knows how to take a member out of the database.
+// CanRemove reports whether the profile supports removing members.
 func (m Members) CanRemove() bool { return m.List != nil && m.PreRemove != nil }
 
-// Entry returns how a list of members names the replica with that stable name.
+// Entry returns the member list entry for the replica whose stable DNS name is host.
 func (m Members) Entry(host string, port int) string {
 	return ExpandPlaceholders(m.ListedAs, host, port)
 }
 
-// Later reports whether a command that changes members has printed that it is too early for it.
+// Later reports whether the output of a membership command matches NotYet.
 func (m Members) Later(output string) bool {
 	matches, err := regexp.MatchString(m.NotYet, output)
 	return m.NotYet != "" && err == nil && matches
 }
 
-// CopiesLeft returns how many copies of data the members still have, by what PreRemove has printed. It returns false if that does not tell.
+// CopiesLeft sums the data copies still on the members, from the output of PreRemove. found is false if the output has no count.
 func (m Members) CopiesLeft(stdout string) (copies int, told bool) {
 	re, err := regexp.Compile(m.Remaining)
 	if err != nil || re.NumSubexp() != 1 {
@@ -70,7 +70,7 @@ func (m Members) CopiesLeft(stdout string) (copies int, told bool) {
 	return copies, told
 }
 
-// CommandForAll is CommandFor about several members: an argument that names the member is there once for each.
+// CommandForAll is CommandFor with several members: each argument that contains {target} is repeated for every member.
 func (h Hook) CommandForAll(host string, port int, members []string) ([]string, error) {
 	var out []string
 	for _, arg := range h.Argv {

@@ -17,27 +17,27 @@ type Recovery struct {
 	AddWithQuorumSince []string `yaml:"addWithQuorumSince"`
 	// Alarms lists the active alarms, one per line. It must fail without a quorum.
 	Alarms Hook `yaml:"alarms"`
-	// Corrupt is a regular expression for the line of a corruption alarm. Its group is the member's ID, and is empty or 0 if the
-	// database cannot tell which member is corrupt.
+	// Corrupt is a regular expression for a corruption alarm. Its group captures the member ID, which is empty or 0 if the database
+	// cannot identify the member.
 	Corrupt string `yaml:"corrupt"`
 	// Disarm clears all alarms, and prints them like Alarms.
 	Disarm Hook `yaml:"disarm"`
-	// Advice is only printed, so it is not part of the definition that a saved plan was made with.
+	// Advice is only displayed, so it is not part of the profile's digest.
 	Advice RecoveryAdvice `yaml:"advice" json:"-"`
 }
 
 // RecoveryAdvice has the name of the corruption alarm, and commands that users run manually as arguments of the profile's Client.
 type RecoveryAdvice struct {
 	Alarm string `yaml:"alarm"`
-	// Remove removes the member {target}, as in Handover.
+	// Remove removes the member {target}.
 	Remove string `yaml:"remove"`
 	Disarm string `yaml:"disarm"`
 	// Compare prints a checksum of each member's data.
 	Compare string `yaml:"compare"`
 }
 
-// AddFixedIn returns the release to which a version must be upgraded to add a member while a voter is down; empty if it does so
-// already. known is false if the version is empty, or lacks a patch number that would decide it.
+// AddFixedIn returns the release that version must be upgraded to before it can add a member while a voter is down, or "" if it already
+// can. known is false if version is empty or lacks a patch number that matters.
 func (r Recovery) AddFixedIn(version string) (fixedIn string, known bool) {
 	minor := semver.MajorMinor(version)
 	at := slices.IndexFunc(r.AddWithQuorumSince, func(first string) bool { return semver.Compare(semver.MajorMinor(first), minor) >= 0 })

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// TestObstacles: the answers have the columns of CockroachDB's client (pkg/cli/node.go) and the values of its licence metric
-// (pkg/server/license).
+// The fixtures follow CockroachDB's CLI columns (pkg/cli/node.go) and licence metric (pkg/server/license).
 func TestObstacles(t *testing.T) {
 	t.Parallel()
 	p, err := kustomize.LoadProfile("cockroachdb")
@@ -27,7 +26,7 @@ func TestObstacles(t *testing.T) {
 	}{
 		"a dead node": {nodes, 1}, "a licence for a year": {"days\n365\n", 0}, "for a month and a day": {"days\n30\n", 0},
 		"for some days": {"days\n12\n", 1}, "none": {"days\n0\n", 1}, "ended": {"days\n-40\n", 1}, "no answer": {"", 0},
-		// here both questions about settings get that answer
+		// Both setting queries get this output.
 		"a setting that is off": {"any\nf\n", 2}, "a setting that is on": {"any\nt\n", 0},
 	} {
 		var found []string
@@ -38,8 +37,7 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
-// TestNodeThatIsAwayIsNoObstacle: if a replica will come back, nobody is told to decommission its node, since after that it
-// could not come back.
+// Users must not be told to decommission a temporarily unavailable node, because it could then never rejoin.
 func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
 	t.Parallel()
 	p, err := kustomize.LoadProfile("cockroachdb")
@@ -56,8 +54,7 @@ func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
 	assert.Assert(t, strings.HasPrefix(left[0], "CockroachDB node 12 "), left[0])
 }
 
-// TestObstaclesThatCannotBeAskedFor: if a release of the database lacks a table or a column, that is said once for each
-// question. A setting that was added later is not missed.
+// A missing table or column causes one warning per query. A setting that the version does not have yet causes none.
 func TestObstaclesThatCannotBeAskedFor(t *testing.T) {
 	t.Parallel()
 	p, err := kustomize.LoadProfile("cockroachdb")

@@ -6,34 +6,33 @@ import (
 	"strings"
 )
 
-// Handover moves the leadership of a database away from a replica that is about to restart, so that clients do not have to wait
-// for an election.
+// Handover moves leadership away from a replica before it restarts, so that clients need not wait for an election.
 type Handover struct {
-	// Ask asks a replica, inside its own container, which member it is and who leads.
+	// Ask queries a replica, in its own container, for its member ID and the leader.
 	Ask Ask `yaml:"ask"`
-	// Move makes another member the leader. It runs in the leader's container. In its Argv, {target} is the member as Ask reads
-	// it, and {target:hex} is the same number in hexadecimal.
+	// Move makes another member the leader, and runs in the leader's container. In its Argv, {target} is the member ID that Ask returns,
+	// and {target:hex} is that ID in hexadecimal.
 	Move Hook `yaml:"move"`
 }
 
-// Ask is a command whose JSON answer is about the replica in which it runs. The answer has a list with one row, as in Table.
+// Ask is a command that prints one JSON row, as in HealthTable, about the replica in which it runs.
 type Ask struct {
 	Hook `yaml:",inline"`
 	Rows string `yaml:"rows"`
-	// Member and Leader are columns, as in Table: the member that the replica is, and the one that it follows. If both are
-	// equal, the replica leads. Leader is missing, zero or empty if there is none.
+	// Member and Leader are the columns with the replica's member ID and its leader's. Leader is missing, zero or empty if there is no
+	// leader.
 	Member string `yaml:"member"`
 	Leader string `yaml:"leader"`
 }
 
-// The placeholders for the member of a handover, in an argument vector.
+// Placeholders for the target member in an argv.
 const (
 	targetDecimal = "{target}"
 	targetHex     = "{target:hex}"
 )
 
-// CommandFor returns the argument vector for a command about a member, run on the replica with that stable name. It fails if
-// the member is needed in hexadecimal but is not a 64-bit number.
+// CommandFor returns the argv of a command that targets a member and runs on the replica host. It fails if the command uses {target:hex}
+// and member is not a 64-bit number.
 func (h Hook) CommandFor(host string, port int, member string) ([]string, error) {
 	hex := ""
 	if strings.Contains(strings.Join(h.Argv, "\x00"), targetHex) {
@@ -62,7 +61,7 @@ func (h Handover) check(place string, port int) []error {
 	return errs
 }
 
-// checkAbout checks a hook that is about a member.
+// checkAbout validates a hook that may use the {target} placeholders.
 func (h Hook) checkAbout(place string, port int) []error {
 	plain := h
 	plain.Argv = make([]string, len(h.Argv))

@@ -11,62 +11,61 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// Upgrade is what is known about a change of the database's version, as told by the tag of its image.
+// Upgrade describes how the database changes version. Versions are read from the image tag.
 type Upgrade struct {
-	// Minor is a sentence about going to a higher minor or major version; empty: nothing to say.
+	// Minor is optional advice for a minor or major upgrade.
 	Minor string `yaml:"minor"`
-	// Version reads the minor version that the data has, such as 3.7, in a database without a Finalization. Lower says how people make
-	// the data readable for the former version again.
+	// Version reads the minor version of the data, such as 3.7, in a database without Finalization. Lower explains how to downgrade the
+	// data.
 	Version *Hook  `yaml:"version"`
 	Lower   string `yaml:"lower"`
-	// Path is nil if a database may go from any version to any newer one.
+	// Path is nil if any version can be upgraded to any newer one.
 	Path *UpgradePath `yaml:"path"`
-	// Finalization is nil if the database has no finalization that can be delayed.
+	// Finalization is nil if finalization cannot be deferred.
 	Finalization *Finalization `yaml:"finalization"`
 }
 
-// UpgradePath says which versions an update must not skip.
+// UpgradePath lists the versions that an upgrade must not skip.
 type UpgradePath struct {
-	// Stops are these versions, the oldest first: to go to a minor version above that of a stop, a database must run the stop
-	// or something newer. Without a patch number (v25.4), any release of that minor version will do.
+	// Stops are those versions, oldest first. To upgrade past a stop's minor version, the database must run the stop or a newer release.
+	// A stop without a patch number (v25.4) accepts any patch release.
 	Stops []string `yaml:"stops"`
-	// KnownTo is the newest minor version for which Stops is complete. An update to a newer one may need more stops.
+	// KnownTo is the newest minor version for which Stops is complete.
 	KnownTo string `yaml:"knownTo"`
 }
 
-// Finalization is the last part of an upgrade: the data moves to the newer version once every replica runs it. Until then the
-// former version can be put back. The commands run in any replica.
+// Finalization is the last phase of an upgrade, which migrates the data once every replica runs the new version. Until then the upgrade
+// can be rolled back. The commands can run in any replica.
 type Finalization struct {
-	// Setting is the name of the setting that keeps the data at its version, for people.
+	// Setting is the display name of the setting that pins the data version.
 	Setting string `yaml:"setting" json:"-"`
-	// Version reads the version of the data, such as 25.4. It finds no value while a finalization is under way.
+	// Version reads the data version, such as 25.4. It yields no value during finalization.
 	Version Hook `yaml:"version"`
-	// Held reads the version at which the data is kept. It finds no value if it is not kept at one.
+	// Held reads the pinned data version. It yields no value if none is pinned.
 	Held Hook `yaml:"held"`
-	// Hold keeps the data at its present version, which is {target} in its Argv.
+	// Hold pins the data to its current version, {target}.
 	Hold Hook `yaml:"hold"`
-	// Release lets the data move to the newer version.
+	// Release unpins the data version.
 	Release Hook `yaml:"release"`
-	// ByHand is nil if the database always finalizes by itself.
+	// ByHand is nil if the database always finalizes automatically.
 	ByHand *FinalizationByHand `yaml:"byHand"`
-	// Lasts is how long the data may take to get to the new version if nothing is in the way, as a Go duration; empty: no
-	// longer than any step.
+	// Lasts is the longest expected finalization time, as a Go duration. If empty, the step timeout applies.
 	Lasts string `yaml:"lasts"`
-	// Blocked says what can keep the database from finalizing, for people who wait for it.
+	// Blocked is a message that explains what can block finalization.
 	Blocked string `yaml:"blocked"`
-	// Obstacles are checked before an upgrade, so that they are known while nothing has moved yet.
+	// Obstacles are checked before the upgrade starts.
 	Obstacles []Obstacle `yaml:"obstacles"`
 }
 
-// FinalizationByHand is for people who finalize each upgrade themselves.
+// FinalizationByHand has the commands for a database whose automatic finalization is disabled.
 type FinalizationByHand struct {
-	// Show has a value if that policy is set.
+	// Show yields a value if automatic finalization is disabled.
 	Show Hook `yaml:"show"`
-	// Finalize moves the data to the version {target} in its Argv. It may take as long as its timeout.
+	// Finalize migrates the data to the version {target}. It may block until its timeout.
 	Finalize Hook `yaml:"finalize"`
 }
 
-// LastsDuration returns Lasts, which is valid in a profile from LoadProfile; 0: not known.
+// LastsDuration returns the parsed Lasts, or 0 if it is unset.
 func (f Finalization) LastsDuration() time.Duration {
 	if f.Lasts == "" {
 		return 0
@@ -74,17 +73,16 @@ func (f Finalization) LastsDuration() time.Duration {
 	return mustDuration(f.Lasts)
 }
 
-// Obstacle is a question about something that would keep an upgrade from being completed.
+// Obstacle is a query for a condition that would block the finalization of an upgrade.
 type Obstacle struct {
 	Hook `yaml:",inline"`
-	// Says is a sentence for each value that the hook finds; {value} stands for it.
+	// Says is the message for each match, which replaces {value}.
 	Says string `yaml:"says"`
-	// Host is a regular expression with one group, which is the host to which a value belongs in the same answer; {value}
-	// stands for the value. Empty: values belong to no host.
+	// Host is an optional regular expression whose group captures the host that {value} belongs to, in the same output.
 	Host string `yaml:"host"`
-	// Asks says what the question is about, in case there is no answer; empty: another obstacle asks the same.
+	// Asks describes the check in the warning for a failed query. It is empty if another blocker runs the same query.
 	Asks string `yaml:"asks"`
-	// Stops: as long as there is such a value, no upgrade of the data is completed.
+	// Stops is true if finalization cannot complete while there is a match.
 	Stops bool `yaml:"stops"`
 }
 

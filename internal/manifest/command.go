@@ -15,18 +15,18 @@ import (
 	"quorate.dev/quorate/kustomize/startup"
 )
 
-// commandLine is how a container configures its database.
+// commandLine holds the flags and environment variables with which a container starts its database.
 type commandLine struct {
 	rules profiles.Running // zero for an unknown database
 	// recognised is false if the container runs a wrapper that is assumed to pass its arguments and environment on.
 	recognised bool
-	// calls are the invocations of the database. A script may have several, under different conditions.
+	// calls are the database's command lines. A script may have several, in different branches.
 	calls []startup.Command
-	// env has the variables that the database's process gets.
+	// env is the environment of the database process.
 	env map[string]string
-	// configFile is the path of a file that replaces all flags and variables. Its settings are in calls if it could be read.
+	// configFile is the path of a file that overrides all flags and variables. If it is readable, its settings are in invocations.
 	configFile string
-	// complete: no setting can come from a source that is not known here, so the database's defaults apply.
+	// complete is true if all sources of settings are known, so the database's defaults apply to unset flags.
 	complete bool
 	script   string // the container's command and arguments, joined
 }
@@ -148,20 +148,20 @@ func (w *Workload) configMapFile(file string) (name, key string) {
 	return source.Name, key
 }
 
-// setting is one occurrence of a flag, or of its variable.
+// setting is one occurrence of a flag, or of its environment variable.
 type setting struct {
 	found bool
 	value string
-	// bare: the flag has no "=". value is then the next word, which does not belong to a Boolean flag.
+	// bare is true if the flag has no "=". value is then the next word, which does not belong to a Boolean flag.
 	bare bool
 	// source is the flag, variable or file key, for messages.
 	source string
 }
 
-// unresolved reports whether only a running pod knows the value.
+// unresolved reports whether the value is only known at run time.
 func (s setting) unresolved() bool { return strings.Contains(s.value, "$") }
 
-// flagsIn returns the occurrences of a flag in a call. One dash is accepted for two, as in Go programs.
+// flagsIn finds a flag in one invocation. As in Go programs, one dash is accepted for two.
 func (l commandLine) flagsIn(call startup.Command, flag string) []setting {
 	var out []setting
 	for i, word := range call {
@@ -184,7 +184,7 @@ func (l commandLine) flagsIn(call startup.Command, flag string) []setting {
 	return out
 }
 
-// settingsIn returns the occurrences of a flag in a call or, without any, its variable.
+// settingsIn returns the occurrences of a flag in an invocation, falling back to its environment variable.
 func (l commandLine) settingsIn(call startup.Command, flag string) []setting {
 	if flags := l.flagsIn(call, flag); len(flags) > 0 || flag == "" {
 		return flags
@@ -199,7 +199,7 @@ func (l commandLine) variable(name string) []setting {
 	return nil
 }
 
-// last returns the value of a flag in the first call that sets it.
+// last returns the last value of a flag in the first invocation that sets it.
 func (l commandLine) last(flag string) setting {
 	for _, call := range l.calls {
 		if all := l.settingsIn(call, flag); len(all) > 0 {

@@ -12,19 +12,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SkipDataChecksFlag overrides the findings of DataNotOnPVC and DataMoves.
+// SkipDataChecksFlag overrides the findings of CheckDataOnPVC and DescribeDataMoves.
 const SkipDataChecksFlag = "--skip-data-volume-checks"
 
-// inMemory stands for the path of a store that is kept in memory.
+// inMemory is the placeholder path of an in-memory store.
 const inMemory = "(memory)"
 
-// directories are the paths that one setting of the database names.
+// directories holds the paths configured by one setting of the database.
 type directories struct {
 	profiles.Directory
 	paths []string // absolute, if resolved
-	// resolved is false if there may be other paths, or one of them is known only to a running pod.
+	// resolved is false if there may be other paths, or if a path is only known at run time.
 	resolved bool
-	// isDefault: no setting that is known here names a path.
+	// isDefault is true if no known setting specifies a path.
 	isDefault bool
 }
 
@@ -67,7 +67,7 @@ func (l commandLine) withFlagValues(text string) string {
 
 var changesDirectory = regexp.MustCompile(`(?:^|[\s;&(])cd\s+"?([^\s;&|)"]*)`)
 
-// workingDir returns the directory in which the database starts; empty: not known.
+// workingDir returns the directory in which the database starts, or "" if it is unknown.
 func (w *Workload) workingDir() string {
 	dir := cmp.Or(w.database.WorkingDir, w.profile.Running.Checks.WorkingDir)
 	for _, match := range changesDirectory.FindAllStringSubmatch(w.command.script, -1) {
@@ -79,7 +79,7 @@ func (w *Workload) workingDir() string {
 	return dir
 }
 
-// pathsOf returns the paths that flags or variables give for a directory, as they are written.
+// pathsOf returns the unresolved paths that flags or variables specify for a directory.
 func (l commandLine) pathsOf(rule profiles.Directory) []string {
 	var paths []string
 	for _, call := range l.calls {
@@ -129,7 +129,7 @@ func (w *Workload) locations(d directories, dir string) []location {
 	return out
 }
 
-// DataNotOnPVC reports the database's directories that are not on a PVC. It has no findings for a profile that names none.
+// DataNotOnPVC reports database directories that are not on a PVC. It reports nothing if the profile declares no directories.
 func (w *Workload) DataNotOnPVC() []Finding {
 	hint := "mount a PVC at that path or at a parent directory. In a JSON patch, append to \"volumeMounts/-\", because adding " +
 		"\"volumeMounts\" replaces the whole list"
@@ -161,8 +161,8 @@ func (w *Workload) DataNotOnPVC() []Finding {
 	return out
 }
 
-// DataMoves describes how a pod of the running workload would no longer find its data after an update to the next one. If the profile
-// names no directories, or a path cannot be resolved, every PVC mount counts.
+// DataMoves lists the reasons why a pod of the running workload would not find its data after an update to next. If the profile declares
+// no directories, or a path cannot be resolved, it compares all PVC mounts.
 func DataMoves(running, next *Workload) []string {
 	before, after := running.dataDirectories(), next.dataDirectories()
 	compareMounts := len(before) == 0

@@ -1,8 +1,8 @@
-// Package manifest checks built manifests against the topology and the database's profile. It reads the result of the kustomize build,
-// so it does not matter whether a patch, a component or the base caused a fault.
+// Package manifest checks built manifests against the topology and the database's profile. It reads the output of the kustomize build, so
+// it does not matter whether a patch, a component or the base caused a problem.
 //
-// Check is the entry point. It has no access to a cluster: `quorate validate` reports every Finding as a warning, and the planner runs
-// the same checks on the live objects to refuse only the faults that a plan introduces.
+// Start reading at Check, which needs no cluster. `quorate validate` reports every Finding as a warning. The planner also runs the checks
+// on the live objects, so that it refuses only the problems that a plan introduces.
 package manifest
 
 import (
@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Finding is one fault in the manifests of a cluster.
+// Finding is one problem in the manifests of a cluster.
 type Finding struct {
 	Code string // a problem code of package regions
 	// Kind and Name identify the object.
@@ -22,12 +22,12 @@ type Finding struct {
 	Message, Hint string
 }
 
-// SameFault reports whether two findings describe the same fault, possibly in objects with different names.
+// SameFault reports whether two findings describe the same problem, possibly in objects with different names.
 func (f Finding) SameFault(other Finding) bool {
 	return f.Code == other.Code && f.Kind == other.Kind && f.Subject == other.Subject
 }
 
-// In reports whether findings has this fault in the same object.
+// In reports whether findings contains the same problem for the same object.
 func (f Finding) In(findings []Finding) bool {
 	return slices.ContainsFunc(findings, func(other Finding) bool { return f.SameFault(other) && f.Name == other.Name })
 }
@@ -40,7 +40,7 @@ func (f Finding) Key(cluster string) string {
 // String returns the object and the message.
 func (f Finding) String() string { return f.Kind + " " + regions.InLine(f.Name) + ": " + f.Message }
 
-// Check returns the faults in the built objects of a cluster.
+// Check returns the problems in the built objects of a cluster.
 func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []Finding {
 	var out []Finding
 	for _, object := range objects {
@@ -57,7 +57,7 @@ func objectName(object map[string]any) string {
 	return name
 }
 
-// mapAt returns the mapping at a path, or nil.
+// mapAt returns the map at a path, or nil.
 func mapAt(object map[string]any, path ...string) map[string]any {
 	for _, key := range path {
 		object, _ = object[key].(map[string]any)

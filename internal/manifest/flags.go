@@ -29,7 +29,7 @@ func (l commandLine) enabled(flag string) (by setting, always bool) {
 	return by, always && by.found
 }
 
-// DestructiveFlags returns the flags with which no replica may be started, even if the running ones have them.
+// DestructiveFlags reports flags that no replica may start with, even if the running replicas have them.
 func (w *Workload) DestructiveFlags() []Finding {
 	var out []Finding
 	effects := w.command.rules.Checks.DestructiveFlags
@@ -44,7 +44,7 @@ func (w *Workload) DestructiveFlags() []Finding {
 	return out
 }
 
-// unsafeFlags returns the flags that risk data without making a restart destructive, and destructive flags that may be set.
+// unsafeFlags reports flags that put data at risk without making a restart destructive, and destructive flags that may be set.
 func (w *Workload) unsafeFlags() []Finding {
 	var out []Finding
 	checks := w.command.rules.Checks
@@ -62,7 +62,7 @@ func (w *Workload) unsafeFlags() []Finding {
 	return out
 }
 
-// conflictingSettings reports flags whose variable is set too, even to an empty value, if the database then exits.
+// conflictingSettings reports flags whose variable is also set, even to an empty value, if that makes the database exit.
 func (w *Workload) conflictingSettings() []Finding {
 	line := w.command
 	if !line.recognised || !line.rules.Checks.ExitsOnFlagAndVariable {
@@ -142,7 +142,7 @@ func (w *Workload) invalidValues(flags []string, expected string, valid func(str
 	return out
 }
 
-// allSettings returns the occurrences of a flag in all calls.
+// allSettings returns the occurrences of a flag in all invocations.
 func (l commandLine) allSettings(flag string) []setting {
 	var out []setting
 	for _, call := range l.calls {

@@ -96,7 +96,7 @@ func (w *Workload) misdirected(patch []operation) []Finding {
 	return out
 }
 
-// showsIn reports whether a container has the result of the operation at a path within it.
+// showsIn reports whether a field of the container holds the result of the operation.
 func (op operation) showsIn(container any, field string) bool {
 	same := func(value any) bool { return fmt.Sprint(value) == fmt.Sprint(op.Value) }
 	switch parent, last := cutLast(field); {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scheduling is a pod template, read for the rules that the scheduler must obey.
+// scheduling holds the scheduling constraints of a pod template.
 type scheduling struct {
 	corev1.PodTemplateSpec
 	namespace string
@@ -22,7 +22,7 @@ func schedulingOf(set map[string]any) scheduling {
 	var s scheduling
 	s.namespace, _ = mapAt(set, "metadata")["namespace"].(string)
 	template := mapAt(set, "spec", "template")
-	// Only the fields that matter are converted, since plans do this often. A value of the wrong type fails the build.
+	// Convert only the relevant fields, because planning calls this often. A value of the wrong type already fails the build.
 	spec := map[string]any{}
 	for _, key := range []string{"affinity", "topologySpreadConstraints", "nodeSelector"} {
 		spec[key] = mapAt(template, "spec")[key]
@@ -61,7 +61,7 @@ func SeparatesNodes(set map[string]any) bool {
 		return true
 	}
 	var pod corev1.PodSpec
-	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(mapAt(set, "spec", "template", "spec"), &pod) // as in schedulingOf
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(mapAt(set, "spec", "template", "spec"), &pod) // as in schedulingRulesOf
 	return slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
 			return p.HostPort != 0 || pod.HostNetwork && p.ContainerPort != 0
@@ -99,13 +99,13 @@ type placement struct {
 }
 
 func placementOf(t *regions.Topology, c regions.Cluster, set map[string]any) placement {
-	if t.SetPerZone() { // each StatefulSet is pinned to its zone, and kustomize.CheckKept protects that
+	if t.SetPerZone() { // each StatefulSet is pinned to its zone, which [kustomize.CheckKept] enforces
 		return placement{separatesNodes: SeparatesNodes(set), spreadsZones: true, zones: c.Zones}
 	}
 	s := schedulingOf(set)
 	return placement{
 		separatesNodes: SeparatesNodes(set),
-		spreadsZones:   s.spreads(corev1.LabelTopologyZone, t.Spec.Locality.Zone == "none"), // nodes need not have the label then
+		spreadsZones:   s.spreads(corev1.LabelTopologyZone, t.Spec.Locality.Zone == "none"), // with "none", nodes may lack the label
 		zones:          slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool { return !s.allowsZone(zone) }),
 	}
 }

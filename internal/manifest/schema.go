@@ -31,13 +31,13 @@ var knownKinds = sync.OnceValue(func() *runtime.Scheme {
 	builder := runtime.NewSchemeBuilder(corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, policyv1.AddToScheme,
 		networkingv1.AddToScheme, rbacv1.AddToScheme)
 	if err := builder.AddToScheme(scheme); err != nil {
-		panic(err) // two types with the same name in k8s.io/api
+		panic(err) // duplicate type name in k8s.io/api
 	}
 	return scheme
 })
 
 // CheckSchema reports unknown fields, duplicate list entries and invalid enum values in an object of a built-in kind. Server-side apply
-// rejects all three. Values of the wrong type are left to kustomize.CheckPools.
+// rejects all three. Values of the wrong type are left to [kustomize.CheckPools].
 func CheckSchema(object map[string]any) []Finding {
 	version, _ := object["apiVersion"].(string)
 	kind, _ := object["kind"].(string)

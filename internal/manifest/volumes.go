@@ -15,11 +15,11 @@ import (
 
 // location is the storage behind a path of a container.
 type location struct {
-	// volume identifies the storage independently of the pod's name for it, in words for messages.
+	// volume describes the storage for messages, independently of the pod's volume name.
 	volume string
 	path   string // within the volume
 	onPVC  bool
-	// persistent: the storage outlives the pod. That includes a hostPath or NFS volume, which is not a PVC.
+	// persistent is true if the storage outlives the pod. That includes hostPath and NFS volumes, which are not PVCs.
 	persistent bool
 }
 
@@ -127,7 +127,7 @@ func MountsPersistentVolume(set map[string]any) bool {
 	})
 }
 
-// pvcMount is a path at which a container sees a PVC.
+// pvcMount is a path at which a container mounts a PVC.
 type pvcMount struct {
 	container, path string
 	location
@@ -145,7 +145,7 @@ func (w *Workload) pvcMounts() []pvcMount {
 	return out
 }
 
-// mountChanges describes every path at which a container sees a PVC now and would see something else with the next template.
+// mountChanges lists the paths at which a container mounts a PVC now and would mount something else with the next template.
 func mountChanges(running, next *Workload) []string {
 	var out []string
 	nextMounts := next.pvcMounts()

@@ -20,14 +20,14 @@ type Workload struct {
 	set      map[string]any
 	objects  []map[string]any
 	pods     startup.Pods
-	// database is the database's container, with imported variables written out (resolveEnv). Its name is empty if it is not known.
+	// database is the database container, with imported variables inlined by resolveEnv. Its name is empty if it was not found.
 	database corev1.Container
-	// missingEnv: that container imports variables from an object that is not among objects.
+	// missingEnv is true if that container imports variables from an object that is not in objects.
 	missingEnv bool
 	command    commandLine
 }
 
-// NewWorkload reads a StatefulSet. objects are the other objects of its namespace, as far as they are known.
+// NewWorkload parses a StatefulSet. objects are the other known objects in its namespace.
 func NewWorkload(t *regions.Topology, c regions.Cluster, set map[string]any, objects []map[string]any) *Workload {
 	w := &Workload{topology: t, cluster: c, set: set, objects: objects}
 	w.profile, _ = profiles.Of(t.Spec.Profile)
@@ -40,7 +40,7 @@ func NewWorkload(t *regions.Topology, c regions.Cluster, set map[string]any, obj
 	return w
 }
 
-// Under returns the same StatefulSet, to be compared with another topology.
+// Under returns the same StatefulSet, to be checked against another topology.
 func (w *Workload) Under(t *regions.Topology, c regions.Cluster) *Workload {
 	return NewWorkload(t, c, w.set, w.objects)
 }
@@ -69,7 +69,7 @@ func (w *Workload) allContainers() []corev1.Container {
 	return slices.Concat(w.pods.Spec.InitContainers, w.pods.Spec.Containers)
 }
 
-// Findings returns the faults of the StatefulSet, except those of CheckSchema.
+// Findings runs all checks on the StatefulSet except CheckSchema.
 func (w *Workload) Findings() []Finding {
 	if len(w.pods.Spec.Containers) == 0 {
 		return nil

@@ -3,7 +3,7 @@ package survival
 // Failure is the loss of one whole failure domain: any one node, zone or region.
 type Failure string
 
-// The failures that can be promised, weakest first.
+// The survival goals, weakest first.
 const (
 	FailureNone   Failure = "none"
 	FailureNode   Failure = "node"
@@ -11,29 +11,28 @@ const (
 	FailureRegion Failure = "region"
 )
 
-// Failures returns the real failures (none is not one), weakest first.
+// Failures returns all failures except FailureNone, smallest first.
 func Failures() []Failure { return []Failure{FailureNode, FailureZone, FailureRegion} }
 
-// Model says in which way a database survives failures.
+// Model is a database's quorum model.
 type Model string
 
-// The models known today.
+// The supported quorum models.
 const (
 	ModelNone        Model = "none"         // promises nothing
 	ModelQuorumGroup Model = "quorum-group" // one group in which every replica votes: etcd
 	ModelRanges      Model = "ranges"       // many groups of N voters placed by rules: CockroachDB
 )
 
-// Exposure says what the database can still survive while a step runs.
+// Exposure describes which further failures the database tolerates.
 type Exposure struct {
-	// Survives says for each real failure whether any single one could still happen without an outage. It has a key for every
-	// one of Failures().
+	// Survives reports, for each of FailureKinds, whether any single such failure is tolerated without an outage.
 	Survives map[Failure]bool `json:"survives"`
-	// Slack is how many more voters could be lost, in the worst case. If it is negative, there is no quorum.
+	// Slack is the quorum margin: how many more voters can be lost in the worst case. It is negative if quorum is lost.
 	Slack int `json:"slack"`
 }
 
-// Strongest returns the strongest failure that is survived, or FailureNone.
+// Strongest returns the largest failure that is tolerated, or FailureNone.
 func (e Exposure) Strongest() Failure {
 	strongest := FailureNone
 	for _, f := range Failures() {
@@ -44,5 +43,5 @@ func (e Exposure) Strongest() Failure {
 	return strongest
 }
 
-// Available reports whether a quorum is left at all.
+// Available reports whether the database still has quorum.
 func (e Exposure) Available() bool { return e.Slack >= 0 }

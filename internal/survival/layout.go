@@ -5,67 +5,61 @@ import (
 	"slices"
 )
 
-// Member is one voting replica and where it is.
+// Member is one voting replica and its location.
 type Member struct {
 	ID     ReplicaID
 	Region string
-	Zone   string // empty if it is not known
-	Node   string // the Kubernetes node, unique within its cluster; empty means a node of its own
+	Zone   string // empty if unknown
+	Node   string // unique within its cluster; empty means a dedicated node
 }
 
-// Layout is the input of the survival arithmetic: the members of a deployment, where they are, and how the database places its
-// voters on them.
+// Layout is the input of the fault tolerance calculation: a deployment's members, their locations, and how the database places its voters
+// on them.
 //
-// A group of N voters needs Q = ⌊N/2⌋+1 of them. Let F be the domains that are lost, D the replicas that are already down, and
-// v(S) the number of the group's voters in a set S of members. Then its slack is N − v(F∪D) − Q, and the group is available as
-// long as the slack is not negative (the majority rule of Raft, Ongaro and Ousterhout 2014, §5).
+// A group of N voters needs a quorum of Q = ⌊N/2⌋+1. Let F be the failed domains, D the replicas that are already down, and v(S) the
+// number of the group's voters in a set S of members. The quorum margin is N − v(F∪D) − Q, and the group is available while it is not
+// negative (the majority rule of Raft, Ongaro and Ousterhout 2014, §5).
 //
 // Model quorum-group (etcd, ZooKeeper) has one group in which every member votes: N is the number of members and v(S) = |S|.
 //
-// Model ranges (CockroachDB) has many groups of N = Voters members. There v(S) is the largest number of voters that any group
-// may have in S under the database's own placement rules, since with enough ranges some range is placed that way:
+// Model ranges (CockroachDB) has many groups of N = Voters members. v(S) is the largest number of voters that the database's placement
+// rules allow any group in S, because with enough ranges some range is placed that way:
 //
 //   - A node has at most one voter of a range.
-//   - A region has at most c_r voters. Under the promise region that is
-//     f = ⌊(N−1)/2⌋: ALTER DATABASE … SURVIVE REGION FAILURE keeps five voters and puts
-//     maxFailuresBeforeUnavailability(5) = 2 of them in the home region
-//     (cockroach, pkg/sql/region_util.go; "Multi-Region Survival Goals" in the manual).
-//     Under any weaker promise it is N: SURVIVE ZONE FAILURE keeps
-//     all voters at home, so the loss of the home region is an outage.
-//   - Within a region the allocator spreads voters over the zones, so a zone
-//     has at most c_z = ⌈c_r / zones of the region⌉.
-//   - Diversity is a preference, not a rule: if these bounds leave no room for N
-//     voters, c_r is raised by one until they fit.
+//   - A region has at most c_r voters. With survival goal region, that is ⌊(N−1)/2⌋: ALTER DATABASE … SURVIVE REGION FAILURE keeps five
+//     voters and puts maxFailuresBeforeUnavailability(5) = 2 of them in the home region (cockroach, pkg/sql/region_util.go; "Multi-Region
+//     Survival Goals" in the manual). With a weaker goal it is N: SURVIVE ZONE FAILURE keeps all voters in the home region, whose loss is
+//     then an outage.
+//   - Within a region the allocator spreads voters across zones, so a zone has at most c_z = ⌈c_r / zones of the region⌉.
+//   - Diversity is only a preference: if N voters do not fit within these bounds, c_r is raised until they do.
 //
-// These bounds are nested (node in zone in region), so the sets of members that one range may use are the independent sets of a
-// laminar matroid, and v is its rank: v(S) = min(N, Σ_r min(c_r, Σ_z min(c_z, |S∩z|))). That makes the worst case over every
-// choice of m further members exact and cheap to compute: it is min(v(all), v(S)+m), because one more voter can always be added
-// to a smaller set.
+// The bounds are nested (node in zone in region), so the member sets that one range may use are the independent sets of a laminar
+// matroid, and v is its rank: v(S) = min(N, Σ_r min(c_r, Σ_z min(c_z, |S∩z|))). The worst case over any m further members is therefore
+// exactly min(v(all), v(S)+m), because one more voter can always be added to a smaller set.
 //
-// Model none promises nothing: it counts no failure as survived, and the slack is 0.
+// Model none tolerates no failure, and its quorum margin is 0.
 type Layout struct {
 	Model  Model
 	Voters int // N of model ranges; model quorum-group counts the members instead
-	// Promise is survive.failure. It decides how model ranges places voters.
+	// Promise is the survival goal, survive.failure. It determines how model ranges places voters.
 	Promise Failure
-	// Replication is what the database itself reports, and counts instead of Voters and the number of members: for model ranges
-	// its rules, each of which must survive, and for model quorum-group its one group.
+	// Replication is what the database itself reports, and overrides Voters and the member count: for model ranges its rules, all of
+	// which must tolerate a failure, and for model quorum-group its one group.
 	Replication []Replication
-	told        bool // Voters is what the database reports
+	told        bool // Voters comes from the database
 	Members     []Member
 }
 
-// Exposure returns what could still fail while the replicas in down are down. Its Slack is for the case that nothing else is
-// lost. IDs that are not members are ignored.
+// Exposure returns the fault tolerance while the given replicas are down. Its quorum margin assumes no further failure. IDs of
+// non-members are ignored.
 func (l Layout) Exposure(down map[ReplicaID]bool) Exposure {
 	return l.exposure(down, 0)
 }
 
-// WorstExposure returns the exposure in the worst case of any n replicas being down.
+// WorstExposure returns the fault tolerance in the worst case of any n replicas being down.
 func (l Layout) WorstExposure(n int) Exposure { return l.exposure(nil, n) }
 
-// Strongest returns the strongest failure that is survived while any maxDown other replicas are down. It is FailureNone if
-// there is none, or if the loss of those replicas alone costs the quorum.
+// Strongest returns the largest failure that is tolerated while any maxDown other replicas are down, or FailureNone.
 func (l Layout) Strongest(maxDown int) Failure { return l.WorstExposure(maxDown).Strongest() }
 
 func (l Layout) exposure(down map[ReplicaID]bool, anyDown int) Exposure {
@@ -75,7 +69,7 @@ func (l Layout) exposure(down map[ReplicaID]bool, anyDown int) Exposure {
 			worst = worst.both(l.under(rule).exposure(down, anyDown))
 		}
 		if len(Placed(l.Replication)) < len(l.Replication) {
-			worst.Survives[FailureRegion] = false // they may have fewer voters than their rule says, too
+			worst.Survives[FailureRegion] = false // unbalanced ranges may also have fewer voters than their rule specifies
 		}
 		return worst
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// shape describes a layout: for each region its zones, for each zone its number of replicas.
+// shape is the number of replicas by region and zone.
 type shape [][]int
 
 func (s shape) layout(model Model, voters int, promise Failure) Layout {
@@ -27,8 +27,7 @@ func (s shape) layout(model Model, voters int, promise Failure) Layout {
 // usual is three regions of three replicas, one in each of three zones.
 func usual() shape { return shape{{1, 1, 1}, {1, 1, 1}, {1, 1, 1}} }
 
-// TestClassicLayouts has the layouts whose answers are known from the
-// databases' own documentation.
+// The expected results come from the databases' own documentation.
 func TestClassicLayouts(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -97,7 +96,6 @@ func TestClassicLayouts(t *testing.T) {
 	}
 }
 
-// TestDownRepairIsFree shows that a replica counts once, however often it is taken down.
 func TestDownRepairIsFree(t *testing.T) {
 	l := usual().layout(ModelRanges, 5, FailureRegion)
 	id := l.Members[4].ID
@@ -108,7 +106,6 @@ func TestDownRepairIsFree(t *testing.T) {
 	}
 }
 
-// TestUnknownZone shows that one unknown zone makes its region one zone, since it may be any of the others.
 func TestUnknownZone(t *testing.T) {
 	l := shape{{1, 1, 1}}.layout(ModelRanges, 3, FailureZone)
 	if !l.Exposure(nil).Survives[FailureZone] {
@@ -120,7 +117,6 @@ func TestUnknownZone(t *testing.T) {
 	}
 }
 
-// TestSharedNode shows that two replicas on one Kubernetes node fall together.
 func TestSharedNode(t *testing.T) {
 	l := shape{{3}}.layout(ModelQuorumGroup, 3, FailureNode)
 	l.Members[0].Node, l.Members[1].Node, l.Members[2].Node = "n1", "n2", "n3"

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// Placing is how far a database that places its voters by itself has spread them over the regions.
+// Placing is the progress of a database that rebalances its voters across regions by itself.
 type Placing struct {
-	// Left is the number of ranges that would lose their quorum with one region.
+	// Left is the number of ranges that would lose quorum if one region failed.
 	Left int `json:"left"`
-	// Unknown: the database did not say.
+	// Unknown is true if the database did not report the number.
 	Unknown bool `json:"unknown,omitempty"`
 }
 
-// Done reports whether it is known that no range depends on one region.
+// Done reports whether the database has confirmed that no range depends on a single region.
 func (p Placing) Done() bool { return p.Left == 0 && !p.Unknown }
 
 func (p Placing) String() string {
@@ -26,19 +26,18 @@ func (p Placing) String() string {
 	return fmt.Sprintf("%d ranges that would lose quorum if one region failed", p.Left)
 }
 
-// Rule returns the rule by which these ranges count: nothing keeps their voters from being in one region.
+// Rule returns the rule that models these ranges: all their voters may be in one region.
 func (p Placing) Rule(voters int) Replication {
 	return Replication{Of: p.String(), Voters: voters, OneRegion: true, Placing: &p}
 }
 
-// Placed returns the rules that are left once all ranges are spread.
+// Placed returns the rules that remain once all ranges are spread across regions.
 func Placed(rules []Replication) []Replication {
 	return slices.DeleteFunc(slices.Clone(rules), func(r Replication) bool { return r.Placing != nil })
 }
 
-// HasPlacesFor reports whether a range with so many voters can have them on the members so that no region is needed for its quorum. With
-// too few members it has fewer voters, and then an odd number (cockroach, pkg/kv/kvserver/allocator/allocatorimpl,
-// GetNeededVoters).
+// HasPlacesFor reports whether a range's voters can be placed so that its quorum depends on no single region. With too few members, a
+// range has a smaller, odd number of voters (cockroach, pkg/kv/kvserver/allocator/allocatorimpl, GetNeededVoters).
 func (l Layout) HasPlacesFor(voters int) bool {
 	if n := len(l.Members); n < voters {
 		voters = n - (n+1)%2

@@ -19,7 +19,7 @@ func (id ReplicaID) Pod() string { return id.Pool + "-" + strconv.Itoa(id.Ordina
 // String returns <cluster>/<pod>, the form used in plans, journals and messages.
 func (id ReplicaID) String() string { return id.Cluster + "/" + id.Pod() }
 
-// MarshalText makes the identity a string in JSON documents.
+// MarshalText encodes the ID as a string in JSON documents.
 func (id ReplicaID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 
 // UnmarshalText reads <cluster>/<pool>-<ordinal>.
@@ -53,7 +53,7 @@ func ParseReplicaID(s string) (ReplicaID, error) {
 	return ReplicaID{}, fmt.Errorf("replica %q must have the form CLUSTER/POD, such as use1/bank-2", s)
 }
 
-// Compare orders identities by cluster, pool and ordinal.
+// Compare orders IDs by cluster, pool and ordinal.
 func (id ReplicaID) Compare(other ReplicaID) int {
 	return cmp.Or(cmp.Compare(id.Cluster, other.Cluster), cmp.Compare(id.Pool, other.Pool), cmp.Compare(id.Ordinal, other.Ordinal))
 }
@@ -61,5 +61,5 @@ func (id ReplicaID) Compare(other ReplicaID) int {
 // MaxTotalReplicas is the largest number of replicas in a deployment.
 const MaxTotalReplicas = 10000
 
-// Possible reports whether a topology can have a replica with such a number. Others may name any.
+// Possible reports whether a topology could have this ordinal. Untrusted input may contain any.
 func (id ReplicaID) Possible() bool { return id.Ordinal < MaxTotalReplicas }

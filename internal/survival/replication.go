@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// Replication is one rule of a database that places its voters by rules: how many voters each group of some of its data has.
+// Replication is a database's rule for the number of voters of some of its data.
 type Replication struct {
-	Of     string `json:"of"` // what the rule is for, in the words of the database, such as DATABASE bank
+	Of     string `json:"of"` // the rule's target in the database's terms, such as DATABASE bank
 	Voters int    `json:"voters"`
-	// OneRegion: all voters are in one region, so its loss is an outage for this data.
+	// OneRegion is true if all voters are in one region, whose loss makes this data unavailable.
 	OneRegion bool `json:"one_region,omitempty"`
-	// Placing is set if this is no rule of the database, but stands for the ranges that it has not spread yet.
+	// Placing is set if this is not a real rule, but models the ranges that are not rebalanced yet.
 	Placing *Placing `json:"placing,omitempty"`
 }
 
-// VotersOf returns the number of voters in the rule with this name; 0: there is none.
+// VotersOf returns the number of voters in the named rule, or 0 if there is none.
 func VotersOf(rules []Replication, name string) int {
 	i := slices.IndexFunc(rules, func(r Replication) bool { return r.Of == name })
 	if i < 0 {
@@ -24,7 +24,7 @@ func VotersOf(rules []Replication, name string) int {
 	return rules[i].Voters
 }
 
-// Kinds returns one rule of each kind, the weakest first: rules with equal voters survive the same failures.
+// Kinds returns one rule for each distinct fault tolerance, weakest first.
 func Kinds(rules []Replication) []Replication {
 	byKind := func(a, b Replication) int {
 		switch {
@@ -42,7 +42,6 @@ func Kinds(rules []Replication) []Replication {
 	return slices.CompactFunc(out, func(a, b Replication) bool { return byKind(a, b) == 0 })
 }
 
-// under returns the layout according to one of the database's rules.
 func (l Layout) under(rule Replication) Layout {
 	l.Replication, l.Voters, l.told = nil, rule.Voters, true
 	if rule.OneRegion {
@@ -51,7 +50,7 @@ func (l Layout) under(rule Replication) Layout {
 	return l
 }
 
-// both returns what survives if two kinds of data have to survive.
+// both returns the fault tolerance that holds under both e and other.
 func (e Exposure) both(other Exposure) Exposure {
 	out := Exposure{Slack: min(e.Slack, other.Slack), Survives: map[Failure]bool{}}
 	for f, survives := range e.Survives {
@@ -60,8 +59,7 @@ func (e Exposure) both(other Exposure) Exposure {
 	return out
 }
 
-// Weakest returns the weakest rule of the database, if less can fail safely under it than the topology declares, with every
-// replica up. It returns false if there is none.
+// Weakest returns the database's weakest rule, if it tolerates less in steady state than the topology declares.
 func (l Layout) Weakest() (Replication, bool) {
 	declared := l
 	declared.Replication = nil
@@ -74,7 +72,7 @@ func (l Layout) Weakest() (Replication, bool) {
 	return weakest, found
 }
 
-// weaker reports whether the largest failure that is survived is smaller, or the slack is smaller.
+// weaker compares the largest tolerated failure first, and then the quorum margin.
 func (e Exposure) weaker(than Exposure) bool {
 	strength := func(e Exposure) int { return slices.Index(Failures(), e.Strongest()) }
 	return cmp.Or(strength(e)-strength(than), e.Slack-than.Slack) < 0

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// threeByThree is three regions with three replicas each, in three zones.
+// threeByThree has three replicas per region, each in its own zone.
 func threeByThree() Layout {
 	l := Layout{Model: ModelRanges, Voters: 5, Promise: FailureRegion}
 	for _, region := range []string{"a", "b", "c"} {
@@ -18,7 +18,7 @@ func threeByThree() Layout {
 	return l
 }
 
-// TestCountedByTheDatabasesRules: a new database has three voters, whatever the topology says.
+// A new database has three voters, regardless of the topology.
 func TestCountedByTheDatabasesRules(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
@@ -55,7 +55,7 @@ func TestCountedByTheDatabasesRules(t *testing.T) {
 	}
 }
 
-// TestEveryRuleCounts: a failure is survived only if it is survived under each rule alone, in any order. Equal rules change nothing.
+// Removing equivalent rules must not change the result.
 func TestEveryRuleCounts(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
@@ -80,14 +80,13 @@ func TestEveryRuleCounts(t *testing.T) {
 	})
 }
 
-// TestVotersOfAGroup: the members that really vote count, not those that should.
 func TestVotersOfAGroup(t *testing.T) {
 	t.Parallel()
 	group := Layout{Model: ModelQuorumGroup}
 	for _, region := range []string{"a", "b", "c"} {
 		group.Members = append(group.Members, Member{ID: ReplicaID{Cluster: region, Pool: "kv"}, Region: region})
 	}
-	for voters, slack := range map[int]int{0: 1, 2: 0, 3: 1, 4: 0, 5: 0} { // of four or five, those that nobody here knows may be away
+	for voters, slack := range map[int]int{0: 1, 2: 0, 3: 1, 4: 0, 5: 0} { // with four or five voters, the unknown ones may be down
 		l := group
 		if voters > 0 {
 			l.Replication = []Replication{{Of: "the member list", Voters: voters}}

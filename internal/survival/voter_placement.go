@@ -5,11 +5,11 @@ import (
 	"strconv"
 )
 
-// placement is a layout prepared for counting: members, zones and regions by index, with the limits that the model's rules set.
+// placement is a Layout with its members, zones and regions indexed, and the quorum model's bounds. See Layout for the notation.
 type placement struct {
 	members   []Member
 	voters    int     // N
-	room      int     // how many of the N voters the members have room for: v(all)
+	room      int     // v(all): how many of the N voters can be placed
 	zone      []int   // member → zone
 	zones     [][]int // region → its zones
 	regionOf  []int   // zone → region
@@ -22,7 +22,7 @@ func newPlacement(l Layout) *placement {
 	p.indexZones()
 	if l.Model == ModelQuorumGroup {
 		p.voters = len(l.Members)
-		if l.told { // a learner has no vote, and a member that is unknown here may be away
+		if l.told { // a learner has no vote, and a voter that is unknown here may be down
 			p.voters = max(1, l.Voters)
 		}
 		p.bound(len(l.Members), false)
@@ -36,7 +36,6 @@ func newPlacement(l Layout) *placement {
 // GroupSize returns N, the number of voters in each quorum group of the layout.
 func GroupSize(l Layout) int { return newPlacement(l).voters }
 
-// homeVoters returns how many of n voters the promise allows in one region.
 func homeVoters(n int, promise Failure) int {
 	if promise == FailureRegion {
 		return (n - 1) / 2
@@ -44,8 +43,8 @@ func homeVoters(n int, promise Failure) int {
 	return n
 }
 
-// indexZones numbers the regions and their zones in the order in which they appear. A region counts as one zone if any member's
-// zone is unknown, since that zone may be any of the others.
+// indexZones numbers the regions and their zones in order of appearance. A region counts as one zone if any member's zone is unknown,
+// because it could be any of the others.
 func (p *placement) indexZones() {
 	unknown := map[string]bool{}
 	for _, m := range p.members {
@@ -75,7 +74,7 @@ func (p *placement) indexZones() {
 	}
 }
 
-// bound sets c_r and from it c_z. It raises c_r until there is room for N voters, or every member has one.
+// bound sets c_r and c_z. It raises c_r until N voters fit, or every member has one.
 func (p *placement) bound(regionCap int, spread bool) {
 	everything := p.count(func(int) bool { return true })
 	p.zoneCap = make([]int, len(p.zones))
@@ -93,7 +92,6 @@ func (p *placement) bound(regionCap int, spread bool) {
 	}
 }
 
-// count returns the number of chosen members in each zone.
 func (p *placement) count(chosen func(member int) bool) []int {
 	counts := make([]int, len(p.regionOf))
 	for i, z := range p.zone {
@@ -104,14 +102,13 @@ func (p *placement) count(chosen func(member int) bool) []int {
 	return counts
 }
 
-// rank is v(S) for a set of members, given as its counts by zone.
+// rank is v(S) for a set of members, given as counts by zone.
 func (p *placement) rank(counts []int) int { return min(p.voters, p.tally(counts).sum) }
 
-// tally is a set of members: their number in each zone, the voters that the zones of each region may have of them, and the
-// voters that all regions together may have.
+// tally is a set of members: their count per zone, and the most voters that they can have per region and in total.
 type tally struct {
 	byZone   []int
-	byRegion []int // before the region's own bound
+	byRegion []int // before the region's cap is applied
 	sum      int
 }
 
@@ -126,7 +123,7 @@ func (p *placement) tally(counts []int) *tally {
 	return t
 }
 
-// add puts one more member of a zone into the set, or removes one (by is -1).
+// add adds a member of a zone to the set (by is 1), or removes one (by is -1).
 func (p *placement) add(t *tally, zone, by int) {
 	r := p.regionOf[zone]
 	t.sum -= min(p.regionCap, t.byRegion[r])
@@ -136,8 +133,8 @@ func (p *placement) add(t *tally, zone, by int) {
 	t.sum += min(p.regionCap, t.byRegion[r])
 }
 
-// slack returns the slack of the worst group when these are gone: the lost members (down is their tally), the members of the
-// domain, and any anyDown more. Voters for which no member has room are missing from the start.
+// slack returns the worst group's margin without the lost members (down is their tally), the domain's members, and any anyDown more.
+// Voters that cannot be placed count as missing.
 func (p *placement) slack(lost []bool, down *tally, domain []int, anyDown int) int {
 	for _, i := range domain {
 		if !lost[i] {
@@ -153,7 +150,7 @@ func (p *placement) slack(lost []bool, down *tally, domain []int, anyDown int) i
 	return p.room - gone - (p.voters/2 + 1)
 }
 
-// domains returns the failure domains of one kind, each as the indexes of its members.
+// domains returns the member indexes of each failure domain of one kind.
 func (p *placement) domains(f Failure) [][]int {
 	var out [][]int
 	index := map[[2]string]int{}

@@ -1,7 +1,7 @@
-// Package adopt turns the live objects of a running database, which others created in one or more clusters, into a topology and
-// a kustomize base that reproduce them: when these are rendered, built and applied, they change nothing, so no pod restarts.
+// Package adopt converts the live objects of a database that quorate did not install into a topology and a kustomize base. Applying them
+// changes nothing, so no pod restarts. Start with GenerateFiles in adopt.go; region_expansion*.go implement adopt --into.
 //
-// The package is pure: it gets the objects as the API servers return them, and returns files.
+// The package is pure: it takes objects as the API server returns them, and returns files.
 package adopt
 
 import (
@@ -14,59 +14,59 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Cluster is one cluster of the database, as it was found.
+// Cluster is the observed state of one cluster.
 type Cluster struct {
 	Name, Region string
 	Context      string // in the kubeconfig
 	Namespace    string
-	Objects      []map[string]any // live objects of the namespace, as the API server has them
-	Pods         []map[string]any // live pods of the namespace
+	Objects      []map[string]any // the live objects in the namespace
+	Pods         []map[string]any // the live pods in the namespace
 	NodeZones    map[string]string
-	// Domain is the cluster's DNS domain, such as cluster.local. It is empty if that could not be read.
+	// Domain is the cluster domain, such as cluster.local, or empty if it could not be read.
 	Domain string
-	// Offers and Policies, the NetworkPolicies of the namespace, are read only if the database is to spread.
+	// Offers (the cluster's resources) and Policies (the namespace's NetworkPolicies) are only read for a multi-region expansion.
 	Offers   regions.ClusterResources
 	Policies []map[string]any
-	// HasClass says which of ReferencedClasses exist in a cluster of Options.Into. A class that could not be looked up has no entry.
+	// HasClass records which ReferencedClasses exist in a cluster of Options.Into. A failed lookup has no entry.
 	HasClass map[ClassRef]bool
 	// CronJobs are those of the namespace. CronJobsForbidden is set if listing them was denied.
 	CronJobs          []map[string]any
 	CronJobsForbidden bool
 }
 
-// Options say what the objects do not tell.
+// Options are the inputs that cannot be derived from the objects.
 type Options struct {
-	// Name is the name of the deployment; empty: that of the StatefulSet.
+	// Name is the deployment's name. It defaults to the StatefulSet's.
 	Name string
-	// Sets are the StatefulSets to adopt; empty: the only one there is.
+	// Sets are the StatefulSets to adopt. It may be empty if there is only one.
 	Sets []string
 	// Zone is the DNS zone in which the replicas get additional names.
 	Zone string
-	// Authorities are the name servers of the zone, host:port.
+	// Authorities are the authoritative DNS servers of the zone, as host:port.
 	Authorities []string
-	// Model says how a database that is not recognised survives failures; empty: not known.
+	// Model is the quorum model of an unrecognised database, if known.
 	Model string
-	// Unasked says why the commands of the database's profile cannot run in its container, so that profile generic is used instead.
+	// Unasked, if set, is the reason why the profile's commands cannot run in the container. The generic profile is then used.
 	Unasked string
-	// Into are the clusters into which the database is to spread.
+	// Into are the clusters to expand the database to.
 	Into []Cluster
-	// Replicas says how many replicas clusters are to have then, by their names; the others get a number that suits.
+	// Replicas has the target replica counts by cluster name. Omitted clusters get a computed count.
 	Replicas map[string]int
 	// SkipDataVolumeChecks allows Into for a database whose data directory is not on a PVC.
 	SkipDataVolumeChecks bool
 }
 
-// Result is what was written.
+// Result is the output of GenerateFiles.
 type Result struct {
-	// Files has topology.yaml and base/…, and with Options.Into SpreadFile and spread/…, by slash-separated path.
+	// Files has topology.yaml and base/, and with Options.Into also RegionExpansionFile and spread/, by slash-separated path.
 	Files map[string][]byte
-	// Notes are for people: what was left alone, and what is not known.
+	// Notes tell the user what was not adopted or could not be determined.
 	Notes []string
-	// ScaledDown are the clusters that have fewer replicas in SpreadFile than they have now.
+	// ScaledDown are the clusters that have fewer replicas in RegionExpansionFile than now.
 	ScaledDown []string
 }
 
-// Ambiguous is the error if several StatefulSets could be meant, or if there is none.
+// Ambiguous means that several StatefulSets, or none, could be the database.
 type Ambiguous struct{ Sets []string }
 
 // Error lists the candidates.
@@ -78,18 +78,17 @@ func (a *Ambiguous) Error() string {
 		strings.Join(a.Sets, ", ")
 }
 
-// Unfit has the problems that have to be fixed before the database can be taken over, each with advice.
+// Unfit lists the problems to fix before adoption, each with advice.
 type Unfit struct{ Problems *multierror.Error }
 
 // Error lists the problems.
 func (u *Unfit) Error() string { return regions.FormatErrors(u.Problems.WrappedErrors()) }
 
-// Unwrap gives the problems.
+// Unwrap returns the problems.
 func (u *Unfit) Unwrap() error { return u.Problems }
 
-// Files writes the topology and the base. The same objects give the same bytes, in whatever order the API server listed them,
-// and even after the database was adopted: what quorate itself sets is left out. The error is an Ambiguous choice or an Unfit
-// database.
+// Files returns the topology and the base. The output does not depend on the order of the objects, and omits the fields that quorate
+// sets, so it is the same after adoption. The error is an AmbiguousStatefulSetError or a NotAdoptableError.
 func Files(clusters []Cluster, o Options) (Result, error) {
 	sets, err := chooseSets(clusters, o.Sets)
 	if err != nil {
@@ -123,7 +122,7 @@ func Files(clusters []Cluster, o Options) (Result, error) {
 	return out, nil
 }
 
-// mergeNotes returns the notes of all clusters, each once with the clusters that it is about, in their order of appearance.
+// mergeNotes deduplicates the notes of all clusters in order of appearance, and prefixes each with its clusters.
 func mergeNotes(all []collected) []string {
 	var order []string
 	about := map[string][]string{}

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// live is a cluster's part of a database as an API server has it: defaults filled in, bookkeeping of tools.
+// live is one cluster's objects as an API server returns them, with defaults and bookkeeping annotations.
 const live = `
 - apiVersion: apps/v1
   kind: StatefulSet
@@ -100,7 +100,7 @@ func TestFiles(t *testing.T) {
 	golden.Assert(t, strings.Join(result.Notes, "\n")+"\n", "notes-files.golden")
 }
 
-// Everything that would interfere with quorate, or reveal secrets, is noted once, with all clusters that it is about.
+// Each note appears once, with all affected clusters.
 func TestNotes(t *testing.T) {
 	env := "args: [--region=REGION]\n          env: [{name: DB_PASSWORD, value: x}, {name: TOKEN_FILE, value: y}, {name: KEY_TOKEN, " +
 		"value: /run/token}, {name: API_KEY, valueFrom: {secretKeyRef: {name: password, key: k}}}]"

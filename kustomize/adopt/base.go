@@ -12,9 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// base writes the kustomize base: what all clusters have in common to base/, and what only one of them has to
-// base/clusters/<cluster>, a component of its overlay. If values differ, the base has those of the first cluster, and the
-// component of every cluster sets its own, so that all clusters are treated alike.
+// base writes what all clusters share to base/, and the rest to a component per cluster, base/clusters/<cluster>. If a value differs, the
+// base has the first cluster's, and every cluster's component sets its own.
 func base(clusters []collected) (map[string][]byte, error) {
 	w := writer{files: map[string][]byte{}, components: map[string]*component{}}
 	w.add("base", "namespace.yaml", map[string]any{
@@ -35,14 +34,14 @@ func base(clusters []collected) (map[string][]byte, error) {
 	return w.files, w.err
 }
 
-// writer collects the files. Only the first error counts.
+// writer collects the files and keeps the first error.
 type writer struct {
 	files      map[string][]byte
 	components map[string]*component
 	err        error
 }
 
-// component is what only one cluster has.
+// component holds the resources and patches that are specific to one cluster.
 type component struct {
 	resources []string
 	patches   []map[string]any
@@ -55,7 +54,6 @@ func (w *writer) component(cluster string) *component {
 	return w.components[cluster]
 }
 
-// keys returns the keys of the objects of all clusters, each once.
 func keys(clusters []collected) []string {
 	all := map[string]bool{}
 	for _, c := range clusters {
@@ -66,7 +64,7 @@ func keys(clusters []collected) []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// object writes one object, and returns its file in the base, or nothing if not every cluster has the object.
+// object returns the object's file name in the base, or "" if only some clusters have the object.
 func (w *writer) object(clusters []collected, key string) string {
 	var versions []any
 	var having []string
@@ -98,7 +96,7 @@ func (w *writer) object(clusters []collected, key string) string {
 	return name
 }
 
-// patch adds a patch that turns the common object into the one of a cluster (RFC 6902).
+// patch adds the JSON patch (RFC 6902) that turns the shared object into the cluster's version.
 func (w *writer) patch(cluster string, object map[string]any, operations []operation) {
 	target := map[string]any{
 		"version": text(object, "apiVersion"), "kind": text(object, "kind"),
@@ -146,15 +144,14 @@ func (w *writer) yaml(name, head string, value any) {
 	w.files[name] = out.Bytes()
 }
 
-// operation is an operation of a JSON patch.
 type operation struct {
 	Op    string `yaml:"op"`
 	Path  string `yaml:"path"`
 	Value any    `yaml:"value"`
 }
 
-// common returns what several values have in common, and for each value the operations that restore it from that. If plain
-// values differ, the first one is used; keys that not all have are left out.
+// common returns what several values share and, for each, the operations that restore it. For differing scalars it uses the first; keys
+// that some values lack are omitted.
 func common(versions []any, at string) (any, [][]operation) {
 	operations := make([][]operation, len(versions))
 	if !slices.ContainsFunc(versions, func(v any) bool { return !reflect.DeepEqual(v, versions[0]) }) {

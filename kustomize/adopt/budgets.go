@@ -7,8 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// blocksDrains reports whether a PodDisruptionBudget allows no eviction although all of a cluster's replicas are healthy, and the
-// setting responsible. Like the disruption controller, it rounds percentages up.
+// blocksDrains reports whether a PodDisruptionBudget allows no eviction even if all replicas are healthy, and which setting causes that.
+// Like the disruption controller, it rounds percentages up.
 func blocksDrains(budget map[string]any, replicas int) (setting string, blocks bool) {
 	for _, field := range []string{"minAvailable", "maxUnavailable"} {
 		if at(budget, "spec", field) == nil {
@@ -24,13 +24,13 @@ func blocksDrains(budget map[string]any, replicas int) (setting string, blocks b
 	return "", false
 }
 
-// oneUnavailableOps returns the operations that replace minAvailable with maxUnavailable: 1, which suits any number of replicas.
+// oneUnavailableOps replaces minAvailable with maxUnavailable: 1, which works for any replica count.
 func oneUnavailableOps() []string {
 	return []string{jsonOp("remove", "/spec/minAvailable", nil), jsonOp("add", "/spec/maxUnavailable", 1)}
 }
 
-// adaptBudgets relaxes the budgets that would block every drain in a new cluster because it has fewer replicas. A budget that
-// allows no eviction in the source cluster either is taken to be intentional.
+// adaptBudgets relaxes the PDBs that would block every drain in a new cluster with fewer replicas. A PDB that also blocks drains in the
+// source cluster is assumed to be intentional.
 func (w *way) adaptBudgets(c *collected) {
 	for _, budget := range w.baseObjects("PodDisruptionBudget") {
 		setting, blocks := blocksDrains(budget, c.sizes[w.set])
@@ -48,8 +48,8 @@ func (w *way) adaptBudgets(c *collected) {
 	}
 }
 
-// noteSourceBudgets names the budgets that will block every drain once a source cluster is scaled down. The patch is only
-// suggested, since the owner of that cluster chose the budget.
+// noteSourceBudgets warns about PDBs that will block every drain once a source cluster is scaled down. It only suggests a patch, because
+// the cluster's owner chose the PDB.
 func (w *way) noteSourceBudgets(c collected) {
 	for _, budget := range ofKind(c.objects, "PodDisruptionBudget") {
 		setting, blocks := blocksDrains(budget, c.sizes[w.set])

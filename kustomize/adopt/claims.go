@@ -13,7 +13,7 @@ import (
 type claimTemplate struct {
 	name              string
 	path              string // JSON pointer in the StatefulSet
-	nameTest          string // the operation that makes a patch fail if another volume has moved to this index
+	nameTest          string // fails the patch if another volume moves to this index
 	spec, annotations map[string]any
 }
 
@@ -82,8 +82,8 @@ func (w *way) removeBindings(c *collected, set map[string]any, claim claimTempla
 	}
 }
 
-// chooseStorageClass gives a new cluster its default StorageClass if it lacks the one of the base. The beta annotation takes
-// precedence over storageClassName, so it is converted to that field. An empty class would disable dynamic provisioning.
+// chooseStorageClass uses a new cluster's default StorageClass if it lacks the base's. The beta annotation takes precedence over
+// storageClassName, so it is converted to that field. An empty class would disable dynamic provisioning.
 func (w *way) chooseStorageClass(c *collected, set map[string]any, claim claimTemplate) {
 	const annotation = corev1.BetaStorageClassAnnotation
 	written, isSet := claim.spec["storageClassName"].(string)

@@ -12,21 +12,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// collected has what belongs to the database in one cluster.
+// collected holds the database's objects in one cluster.
 type collected struct {
 	Cluster
-	sets    []map[string]any // live
-	objects []map[string]any // without live fields: all objects to write, including the StatefulSets
+	sets    []map[string]any // live objects
+	objects []map[string]any // the manifests to write, including the StatefulSets
 	notes   []string
-	// domainGuessed: nothing says what the cluster's DNS domain is.
+	// domainGuessed is true if the cluster domain is an assumed default.
 	domainGuessed bool
-	// sizes has the number of replicas of each StatefulSet, and patches the lines of the cluster's patches in the topology.
+	// sizes is keyed by StatefulSet. patches holds the lines of the cluster's patches in the topology.
 	sizes   map[string]int
 	patches []string
 }
 
-// collect finds the StatefulSets and what belongs to their pods: Services and PodDisruptionBudgets that select them, ConfigMaps
-// and ServiceAccounts that they name, and the Roles of these accounts.
+// collect finds the StatefulSets, the Services and PodDisruptionBudgets that select their pods, the ConfigMaps and ServiceAccounts that
+// they reference, and those accounts' Roles.
 func collect(c Cluster, names []string) collected {
 	f := collected{Cluster: c, sizes: map[string]int{}}
 	for _, set := range ofKind(c.Objects, "StatefulSet") {
@@ -52,7 +52,7 @@ func collect(c Cluster, names []string) collected {
 func (f *collected) belongs(o map[string]any, needed references, roles []string) bool {
 	name := nameOf(o)
 	if text(o, "kind") != "StatefulSet" && len(owners(o)) > 0 {
-		return false // its controller creates it again
+		return false // its controller recreates it
 	}
 	switch text(o, "kind") {
 	case "StatefulSet":
@@ -73,7 +73,7 @@ func (f *collected) belongs(o map[string]any, needed references, roles []string)
 	return false
 }
 
-// selects reports whether a plain selector matches the pods of one of the StatefulSets.
+// selects reports whether an equality selector matches the pods of any StatefulSet.
 func (f *collected) selects(selector map[string]any) bool {
 	return len(selector) > 0 && f.anyTemplate(func(have map[string]any) bool {
 		for key, want := range selector {
@@ -85,8 +85,7 @@ func (f *collected) selects(selector map[string]any) bool {
 	})
 }
 
-// selectedBy is selects for a selector with expressions. An empty one selects every pod of the namespace, so it does not belong
-// to the database in particular.
+// selectedBy also supports expressions. It rejects an empty selector, which is not specific to the database.
 func (f *collected) selectedBy(selector map[string]any) bool {
 	var parsed metav1.LabelSelector
 	if len(selector) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(selector, &parsed) != nil {
@@ -106,7 +105,6 @@ func (f *collected) anyTemplate(fits func(labels map[string]any) bool) bool {
 	return slices.ContainsFunc(f.sets, func(s map[string]any) bool { return fits(fields(s, "spec", "template", "metadata", "labels")) })
 }
 
-// binds reports whether the binding gives a Role to one of the accounts.
 func (f *collected) binds(binding map[string]any, accounts []string) bool {
 	return slices.ContainsFunc(items(binding, "subjects"), func(s map[string]any) bool {
 		namespace := text(s, "namespace")
@@ -115,7 +113,6 @@ func (f *collected) binds(binding map[string]any, accounts []string) bool {
 	})
 }
 
-// roles returns the Roles that are bound to the accounts.
 func (f *collected) roles(accounts []string) []string {
 	var out []string
 	for _, b := range ofKind(f.Objects, "RoleBinding") {
@@ -126,7 +123,7 @@ func (f *collected) roles(accounts []string) []string {
 	return out
 }
 
-// note adds notes about what was left alone and what is wrong.
+// note warns about unmanaged Secrets, other managers, plaintext passwords, unready replicas and autoscalers.
 func (f *collected) note(needed references) {
 	add := func(format string, args ...any) {
 		f.notes = append(f.notes, fmt.Sprintf(format, args...))

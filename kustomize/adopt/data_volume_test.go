@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
-// Adding regions restarts every replica, which loses data that is next to the PVC instead of on it.
+// Adding regions restarts every replica, which loses any data outside the PVC.
 func TestDataDirectoryMustBeOnThePVC(t *testing.T) {
 	for _, m := range []move{
 		moving(t, vendors, "mountPath: /cockroach/cockroach-data", "mountPath: /cockroach/data"),

@@ -8,29 +8,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// database is what the pod templates tell about the database.
+// database is what the pod templates reveal about the database.
 type database struct {
-	profile    string // generic if the database is not known
+	profile    string // "generic" if unrecognised
 	advertised string // as spec.advertised
-	// certificates is their directory in the container. It is empty if the database runs without.
+	// certificates is the certificate directory in the container, or empty without TLS.
 	certificates string
-	files        regions.TLSFiles // instead of that, if they may have any names
+	files        regions.TLSFiles // replaces certDir if the files can have any name
 	container    string           // empty if clusters or StatefulSets differ
 	image        string           // likewise
-	model        string           // how it counts its votes, as in survive.model; empty if that is not known
+	model        string           // as in survive.model; empty if unknown
 	notes        []string
-	unknown      string // why its profile is generic
-	spreads      bool   // it is described as it is to be
+	unknown      string
+	spreads      bool // describes the target of a multi-region expansion
 }
 
-// facts returns what its profile knows.
 func (db *database) facts() profiles.Facts {
 	facts, _ := profiles.Of(db.profile)
 	return facts
 }
 
-// recognise finds out which database it is. If anything is not fully understood, the database counts as generic: then its
-// health is unknown, and the notes say so, which is better than asking it in the wrong way.
+// recognise selects the profile. If any part of the configuration is not understood, it falls back to the generic profile with a note,
+// because an unchecked database is safer than a wrong health check.
 func recognise(clusters []collected, sets []string, o Options) database {
 	db := database{profile: "generic", model: o.Model}
 	var containers, images []string
@@ -67,8 +66,7 @@ func recognise(clusters []collected, sets []string, o Options) database {
 	return db
 }
 
-// readImage records the container and the image that all have in common. Images may differ, for example if each region pulls
-// from a registry of its own.
+// readImage records the container name and image if all StatefulSets agree. Images may differ, for example with regional registries.
 func (db *database) readImage(containers, images []string) {
 	if same(containers) {
 		db.container = containers[0]

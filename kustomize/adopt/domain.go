@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inferDomain sets the cluster's DNS domain if its own DNS did not tell it: from the names in the database's command, or else
-// to the usual default.
+// inferDomain derives an unknown cluster domain from the host names in the database's command, or assumes the default.
 func (f *collected) inferDomain() {
 	if f.Domain != "" {
 		return
@@ -34,7 +33,7 @@ func (f *collected) inferDomain() {
 	f.Domain, f.domainGuessed = regions.ClusterDomain, true
 }
 
-// settleDomain inserts the domain into the pattern of advertised names, if all clusters have the same one.
+// settleDomain replaces {domain} in the advertised name if all clusters have the same domain.
 func (db *database) settleDomain(clusters []collected) {
 	if !strings.Contains(db.advertised, "{domain}") {
 		return

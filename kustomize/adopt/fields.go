@@ -2,7 +2,7 @@ package adopt
 
 import "quorate.dev/quorate/regions"
 
-// at returns the value at a path in nested objects, or nil if there is none.
+// at returns the value at a path, or nil.
 func at(object any, path ...string) any {
 	for _, key := range path {
 		m, ok := object.(map[string]any)
@@ -24,7 +24,7 @@ func fields(object any, path ...string) map[string]any {
 	return m
 }
 
-// items returns the objects in a list, and ignores other elements.
+// items returns the objects in a list and skips other elements.
 func items(object any, path ...string) []map[string]any {
 	list, _ := at(object, path...).([]any)
 	var out []map[string]any
@@ -36,7 +36,6 @@ func items(object any, path ...string) []map[string]any {
 	return out
 }
 
-// texts returns the strings in a list.
 func texts(object any, path ...string) []string {
 	list, _ := at(object, path...).([]any)
 	var out []string
@@ -48,7 +47,7 @@ func texts(object any, path ...string) []string {
 	return out
 }
 
-// number returns a whole number, whichever type the JSON decoder used.
+// number accepts any numeric type that a JSON decoder produces.
 func number(object any, otherwise int, path ...string) int {
 	switch n := at(object, path...).(type) {
 	case int64:
@@ -73,7 +72,6 @@ func ofKind(objects []map[string]any, kind string) []map[string]any {
 	return out
 }
 
-// copied returns a deep copy of a JSON-like value.
 func copied(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -92,7 +90,7 @@ func copied(v any) any {
 	return v
 }
 
-// named returns the object of a kind with a name, or nil.
+// named returns nil if there is no match.
 func named(objects []map[string]any, kind, name string) map[string]any {
 	for _, o := range ofKind(objects, kind) {
 		if nameOf(o) == name {

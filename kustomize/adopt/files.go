@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// clientFiles returns the files of a container with which a client is most likely let in, or why there are none.
+// clientFiles returns the container's most likely client certificate files, or the reason why there are none.
 func clientFiles(s startup.Start) (files regions.TLSFiles, why string) {
 	all := s.Known.Running.TLS.Client
 	for _, by := range all {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// An etcd with certificates gets its profile if its container tells with which files a client is let in.
+// An etcd with TLS only gets its profile if its container reveals the client certificate files.
 func TestFilesOfAClient(t *testing.T) {
 	const (
 		urls = "--initial-advertise-peer-urls=https://$HOSTNAME.db:2380 --advertise-client-urls=https://$HOSTNAME.db:2379 " +

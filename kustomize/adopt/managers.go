@@ -6,11 +6,10 @@ import (
 	"strings"
 )
 
-// passwordName matches names of variables whose values should not be in files.
+// passwordName matches the names of environment variables that usually hold credentials.
 var passwordName = regexp.MustCompile(`(?i)(passw(or)?d|passphrase|secret|token|credential|(api|access|private)_?key)$`)
 
-// passwords returns the variables of a StatefulSet's containers that seem to contain a password in plain text, sorted and
-// without duplicates.
+// passwords returns the sorted, distinct names of variables that appear to hold a plaintext password.
 func passwords(set map[string]any) []string {
 	var out []string
 	spec := fields(set, "spec", "template", "spec")

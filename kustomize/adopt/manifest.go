@@ -7,15 +7,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// toolAnnotations returns annotations in which tools record what they did. These are no longer true once somebody else writes the object.
+// toolAnnotations returns the annotations that become stale once another manager writes the object.
 func toolAnnotations() []string {
 	return []string{"kubectl.kubernetes.io/last-applied-configuration", "control-plane.alpha.kubernetes.io/leader", regions.EpochAnnotation}
 }
 
-// manifestOf returns a live object as a person would have written it. It removes what the API server sets, defaults that it
-// would fill in again (k8s.io/kubernetes, pkg/apis/{core,apps}/v1/defaults.go), what tools record in the object, and what
-// quorate sets itself (replicas and partition). It is always safe to leave out a default: server-side apply does not touch
-// fields that it does not get.
+// manifestOf converts a live object to a manifest. It removes server-populated fields, defaults (k8s.io/kubernetes,
+// pkg/apis/{core,apps}/v1/defaults.go), bookkeeping annotations, and the replicas and partition that quorate manages. Omitting a default
+// is safe, because server-side apply leaves omitted fields alone.
 func manifestOf(live map[string]any) map[string]any {
 	o, _ := copied(live).(map[string]any)
 	delete(o, "status")
@@ -36,7 +35,7 @@ func manifestOf(live map[string]any) map[string]any {
 	case "Service":
 		trimService(fields(o, "spec"))
 	case "ServiceAccount":
-		delete(o, "secrets") // tokens that the cluster created before Kubernetes 1.24
+		delete(o, "secrets") // token Secrets generated before Kubernetes 1.24
 	}
 	return o
 }
@@ -85,7 +84,7 @@ func trimPodTemplate(template map[string]any) {
 	dropDefault(spec, "schedulerName", "default-scheduler")
 	dropDefault(spec, "securityContext", map[string]any{})
 	dropDefault(spec, "terminationGracePeriodSeconds", int64(30))
-	delete(spec, "serviceAccount") // the old name of serviceAccountName, always equal to it
+	delete(spec, "serviceAccount") // deprecated alias of serviceAccountName
 	for _, v := range items(spec, "volumes") {
 		for _, source := range []string{"configMap", "secret", "downwardAPI", "projected"} {
 			dropDefault(fields(v, source), "defaultMode", int64(420))
@@ -124,7 +123,7 @@ func trimContainer(c map[string]any) {
 	}
 }
 
-// pullPolicy returns the default for an image: Always if it has no tag or the tag latest.
+// pullPolicy returns Always for an untagged or latest image.
 func pullPolicy(image string) string {
 	if strings.Contains(image, "@") {
 		return "IfNotPresent"
@@ -138,7 +137,7 @@ func pullPolicy(image string) string {
 
 func trimService(spec map[string]any) {
 	if spec["clusterIP"] != "None" {
-		delete(spec, "clusterIP") // chosen by the cluster; an update keeps it
+		delete(spec, "clusterIP") // allocated by the cluster, and preserved by updates
 	}
 	for _, key := range []string{"clusterIPs", "ipFamilies", "healthCheckNodePort"} {
 		delete(spec, key)

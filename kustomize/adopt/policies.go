@@ -13,14 +13,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// rule is one of a NetworkPolicy, for either direction.
+// rule is an ingress or egress rule.
 type rule struct {
 	peers []networkingv1.NetworkPolicyPeer
 	ports []networkingv1.NetworkPolicyPort
 }
 
-// checkPolicies refuses NetworkPolicies that keep the replicas from those of another cluster. Selectors only find pods of the cluster
-// itself, and the pods that try the network do not have the database's labels.
+// checkPolicies refuses NetworkPolicies that block traffic between the replicas of different clusters. Selectors only match local pods,
+// and the connectivity probes lack the database's labels, so they would not detect this.
 func (w *way) checkPolicies() {
 	for _, c := range w.clusters {
 		for _, direction := range []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress} {
@@ -48,7 +48,7 @@ func joined(ranges []netip.Prefix) string {
 	return strings.Join(out, " and ")
 }
 
-// policies returns those of a cluster that limit the database's pods in one direction, and all that they allow.
+// policies returns the names and rules of the policies that select the database's pods in one direction.
 func (w *way) policies(c collected, direction networkingv1.PolicyType) (names []string, rules []rule) {
 	for _, object := range c.Policies {
 		var p networkingv1.NetworkPolicy
@@ -74,7 +74,7 @@ func (w *way) policies(c collected, direction networkingv1.PolicyType) (names []
 	return names, rules
 }
 
-// closed returns the ports between replicas that no rule opens to pods with these addresses, or to any addresses if they are not known.
+// closed returns the peer ports that no rule opens to these pod ranges or, if the ranges are unknown, to any ipBlock.
 func (w *way) closed(rules []rule, pods []netip.Prefix) []string {
 	facts := w.db.facts()
 	ports := []int{facts.SeedPort}
@@ -98,7 +98,7 @@ func (w *way) closed(rules []rule, pods []netip.Prefix) []string {
 	return out
 }
 
-// opens reports whether an entry of a rule means a TCP port of the database's container.
+// opens reports whether a rule's port entry covers a TCP port of the database container.
 func (w *way) opens(p networkingv1.NetworkPolicyPort, port int) bool {
 	switch {
 	case p.Protocol != nil && *p.Protocol != "TCP":
@@ -113,7 +113,7 @@ func (w *way) opens(p networkingv1.NetworkPolicyPort, port int) bool {
 	return p.Port.IntValue() == port || p.EndPort != nil && p.Port.IntValue() <= port && port <= int(*p.EndPort)
 }
 
-// admits reports whether blocks of addresses among the peers have pods of each range.
+// admits reports whether the peers' ipBlocks cover each pod range of the primary IP family.
 func admits(peers []networkingv1.NetworkPolicyPeer, pods []netip.Prefix) bool {
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p networkingv1.NetworkPolicyPeer) bool { return p.IPBlock == nil })
 	return len(peers) > 0 && !slices.ContainsFunc(pods, func(r netip.Prefix) bool {

@@ -40,7 +40,7 @@ func ReferencedClasses(clusters []Cluster) []ClassRef {
 	return out
 }
 
-// baseObjects returns the objects of a kind as the new clusters get them: with the fields that all source clusters have.
+// baseObjects returns the objects of a kind as the new clusters get them: with the fields that all source clusters share.
 func (w *way) baseObjects(kind string) []map[string]any {
 	var out []map[string]any
 	for _, first := range ofKind(w.clusters[0].objects, kind) {
@@ -115,7 +115,7 @@ func (w *way) adaptScheduling(c *collected, set map[string]any) {
 	}
 }
 
-// removeOps returns an operation for each of the keys that the object at path has.
+// removeOps returns a remove operation for each key that exists in the object at path.
 func removeOps(path string, object map[string]any, keys []string) []string {
 	var ops []string
 	for _, key := range keys {
@@ -126,7 +126,7 @@ func removeOps(path string, object map[string]any, keys []string) []string {
 	return ops
 }
 
-// noteDependencies names the settings that depend on the source cluster's environment. The database may need them, so they are copied.
+// noteDependencies lists the settings that depend on the source cluster's environment. The database may need them, so they are copied.
 func (w *way) noteDependencies(set map[string]any) {
 	template := fields(set, "spec", "template")
 	spec := fields(template, "spec")
@@ -170,7 +170,7 @@ func (w *way) noteDependencies(set map[string]any) {
 	}
 }
 
-// annotationsOf describes those of the annotations that an object has.
+// annotationsOf describes those of the given annotations that are set.
 func annotationsOf(object map[string]any, owner string, keys ...string) []string {
 	var out []string
 	for _, key := range keys {

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// problemsOf reports what has to be fixed before any of the StatefulSets can be taken over.
+// problemsOf reports everything that must be fixed before the StatefulSets can be adopted.
 func problemsOf(clusters []Cluster, sets []string) error {
 	var problems *multierror.Error
 	for _, c := range clusters {
@@ -65,7 +65,7 @@ func setProblems(c Cluster, set map[string]any) []error {
 	return errs
 }
 
-// owners returns the controllers of an object.
+// owners returns the kind and name of each owner reference, sorted.
 func owners(object map[string]any) []string {
 	var out []string
 	for _, o := range items(object, "metadata", "ownerReferences") {

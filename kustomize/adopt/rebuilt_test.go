@@ -13,16 +13,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// adopted is the result of an adoption: the topology as it is read, and the objects that its overlays build.
+// adopted is the parsed topology and the objects that its overlays build.
 type adopted struct {
 	topology *regions.Topology
-	sets     map[string]map[string]any // the StatefulSet of each cluster
+	sets     map[string]map[string]any // by cluster
 	notes    []string
-	objects  map[string][]map[string]any // all of each cluster
+	objects  map[string][]map[string]any // by cluster
 	profile  kustomize.Profile
 }
 
-// adopts does everything from live objects to built ones, like `quorate adopt` and `quorate plan`.
+// adopts converts live objects to built ones, like `quorate adopt` followed by `quorate plan`.
 func adopts(t *testing.T, cs []adopt.Cluster, o adopt.Options) adopted {
 	t.Helper()
 	result, err := adopt.Files(cs, o)
@@ -32,7 +32,6 @@ func adopts(t *testing.T, cs []adopt.Cluster, o adopt.Options) adopted {
 	return built(t, result, "topology.yaml")
 }
 
-// built reads one of the topologies that were written, and builds its overlays.
 func built(t *testing.T, result adopt.Result, file string) adopted {
 	t.Helper()
 	top, problems := regions.Parse(result.Files[file], file)
@@ -82,7 +81,6 @@ func below(dir string, files map[string][]byte) fs.FS {
 	return out
 }
 
-// containerOf returns the first container of a StatefulSet.
 func containerOf(t *testing.T, set map[string]any) map[string]any {
 	t.Helper()
 	spec := set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)

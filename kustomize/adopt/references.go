@@ -2,18 +2,17 @@ package adopt
 
 import "slices"
 
-// references are the names of other objects in pod templates.
+// references are the names of the objects that pod templates reference.
 type references struct {
-	services, configMaps, accounts, secrets []string // sorted, each once
+	services, configMaps, accounts, secrets []string // sorted and deduplicated
 }
 
-// referencesOf returns the references in the templates of the StatefulSets.
 func referencesOf(sets []map[string]any) references {
 	var r references
 	for _, set := range sets {
 		r.services = append(r.services, text(set, "spec", "serviceName"))
 		spec := fields(set, "spec", "template", "spec")
-		if account := text(spec, "serviceAccountName"); account != "default" { // every namespace has that one
+		if account := text(spec, "serviceAccountName"); account != "default" { // exists in every namespace
 			r.accounts = append(r.accounts, account)
 		}
 		for _, s := range items(spec, "imagePullSecrets") {

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rotatorProblems describes the CronJobs of a cluster that reissue the database's certificates, with the command that deletes them.
-// It also finds them if the database gets profile generic for another reason.
+// rotatorProblems describes the CronJobs that reissue the database's certificates, with the command that deletes them. It also finds them
+// if the database falls back to the generic profile.
 func (f *collected) rotatorProblems() []string {
 	var out []string
 	for _, set := range f.sets {
@@ -23,7 +23,7 @@ func (f *collected) rotatorProblems() []string {
 	return out
 }
 
-// rotatorNotes returns rotatorProblems, and a warning if a rotator could exist but CronJobs could not be listed.
+// rotatorNotes returns certRotatorProblems, or a warning if a rotator could exist but CronJobs could not be listed.
 func (f *collected) rotatorNotes() []string {
 	for _, set := range f.sets {
 		if f.CronJobsForbidden && f.rotator(set).Command != "" {
@@ -33,7 +33,7 @@ func (f *collected) rotatorNotes() []string {
 	return f.rotatorProblems()
 }
 
-// rotator returns how to recognise a rotator of the StatefulSet's certificates; zero if it has no certificates or the profile knows none.
+// rotator returns the profile's rotator description, which is zero without TLS or if the profile has none.
 func (f *collected) rotator(set map[string]any) profiles.CertificateRotator {
 	_, how := mainContainer(*f, set)
 	if how.certificates == "" {

@@ -16,18 +16,18 @@ import (
 )
 
 const (
-	// SpreadFile is the topology that describes the database in more clusters.
+	// SpreadFile is the topology file that describes the database after a multi-region expansion.
 	SpreadFile = "spread.yaml"
-	// componentDir is the component that it names.
+	// componentDir is the component that this file references.
 	componentDir = "spread"
 )
 
-// way is the way of a database with one StatefulSet into more clusters.
+// way prepares the expansion of a database with one StatefulSet to more clusters.
 type way struct {
 	db       database
 	set      string
-	clusters []collected // where it runs, and then where it is to go
-	old      int         // how many of them it runs in
+	clusters []collected // the source clusters, then the new ones
+	old      int
 	problems *multierror.Error
 	notes    []string
 
@@ -90,8 +90,8 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 	return out, err
 }
 
-// deal sets how many replicas each cluster is to have, where that is not given. Data in ranges gets as many in each new cluster as the
-// largest has now. One group keeps its size, unless it takes more for each cluster to have one and for no region to have half of them.
+// deal fills in the counts that were not requested. For a range-based database, each new cluster matches the largest source cluster. A
+// single quorum group keeps its size, unless more replicas are needed for one per cluster and fewer than half in every region.
 func (w *way) deal(given map[string]int) {
 	now, largest := 0, 0
 	for _, c := range w.clusters[:w.old] {
@@ -125,11 +125,11 @@ func (w *way) deal(given map[string]int) {
 	}
 }
 
-// change returns how the database's container has to change, which must be the same in all clusters.
+// change returns the change to the database container, which must be the same in all source clusters.
 func (w *way) change() startup.Change {
 	var first startup.Change
 	for i, c := range w.clusters[:w.old] {
-		pods, _ := podsOf(c, c.sets[0]) // it was recognised
+		pods, _ := podsOf(c, c.sets[0]) // detection already parsed it
 		start, _ := pods.Start()
 		change := pods.Spread(start)
 		for _, problem := range change.Problems {
@@ -151,13 +151,12 @@ func (w *way) change() startup.Change {
 	return first
 }
 
-// container returns the database's container in a cluster where it runs.
 func (w *way) container(c collected) map[string]any {
 	main, _ := mainContainer(c, c.sets[0])
 	return main
 }
 
-// checkPlace looks at the tiers of the replicas' place, which become the cluster's region alone.
+// checkPlace checks the replicas' locality tiers, which the expansion replaces with the region alone.
 func (w *way) checkPlace(c collected, s startup.Start) {
 	flag := s.Known.Running.Spread.Place
 	if file := s.Known.Running.Spread.PlaceFile; file != "" {
@@ -185,7 +184,7 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 	}
 }
 
-// component writes the kustomize component that makes the change.
+// component returns the kustomize component that applies the change.
 func (w *way) component(change startup.Change) (map[string][]byte, error) {
 	container := map[string]any{"name": change.Container}
 	for key, words := range map[string][]string{"command": change.Command, "args": change.Args} {
@@ -214,7 +213,6 @@ func (w *way) component(change startup.Change) (map[string][]byte, error) {
 	return out.files, out.err
 }
 
-// explain returns the comment of the patch.
 func (w *way) explain(change startup.Change) string {
 	text := "# With spec.spread, each overlay sets environment variables for the replica's cross-cluster DNS name and its join addresses.\n"
 	if change.Command != nil || change.Args != nil {

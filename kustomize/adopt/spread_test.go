@@ -23,13 +23,13 @@ const (
 	vendors   = published + "one-cluster.yaml"
 )
 
-// move is a database in one cluster, and the two into which it is to go.
+// move is a database in one cluster, and two clusters to expand it to.
 type move struct {
 	from []adopt.Cluster
 	adopt.Options
 }
 
-// moving reads manifests after edits, which are pairs of old and new text.
+// moving loads manifests and applies edits, which are pairs of old and new text.
 func moving(t *testing.T, file string, edits ...string) move {
 	t.Helper()
 	data, err := os.ReadFile(file)
@@ -53,7 +53,7 @@ func moving(t *testing.T, file string, edits ...string) move {
 	return m
 }
 
-// arrives builds where the database is to go.
+// arrives generates and builds the expanded topology.
 func (m move) arrives(t *testing.T) adopted {
 	t.Helper()
 	result, err := adopt.Files(m.from, m.Options)
@@ -80,7 +80,7 @@ func (a adopted) layout() string {
 
 const fromConfigMap = "        envFrom: [{configMapRef: {name: settings}}]\n        env: [{name: SERVICE"
 
-// The forms in which people install a database get its profile, and a component with which a plan finds nothing against them.
+// Each installation gets its profile and a component that the planner accepts.
 func TestForms(t *testing.T) {
 	const full = ".{namespace}.svc.cluster.local"
 	for name, c := range map[string]struct {
@@ -131,7 +131,7 @@ func TestForms(t *testing.T) {
 	}
 }
 
-// variablesAreWhole checks what the API server and the kubelet need: one source for each variable, and references only to earlier ones.
+// variablesAreWhole checks that each variable has one source and only references earlier variables.
 func variablesAreWhole(t *testing.T, container map[string]any) {
 	t.Helper()
 	env := container["env"].([]any)
@@ -181,7 +181,7 @@ func TestLayouts(t *testing.T) {
 
 func (a adopted) says(word string) bool { return strings.Contains(strings.Join(a.notes, "\n"), word) }
 
-// An etcd whose members quorate could not ask, or could not count on, stays generic and cannot spread. Both say why.
+// Expansion is refused, and both the refusal and the notes give the reason.
 func TestGenericEtcd(t *testing.T) {
 	const hook = "        lifecycle: {preStop: {exec: {command: [sh, -c, 'etcdctl member remove $(id)']}}}\n        command:\n"
 	for why, edits := range map[string][]string{

@@ -9,16 +9,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// start says how a container starts a database that a profile knows. why says why the profile cannot be used all the same. The
-// zero value stands for any other container.
+// start describes how a container starts a recognised database. unsupportedReason is set if its profile cannot be used. The zero value
+// means an unrecognised container.
 type start struct {
 	profile, title, model, advertised, why string
-	certificates                           string           // their directory in the container; empty if it runs without
-	files                                  regions.TLSFiles // those of a client, if they may have any names
+	certificates                           string           // empty without TLS
+	files                                  regions.TLSFiles // the client's files, if they can have any name
 }
 
-// mainContainer returns the database's container in a StatefulSet: the one that starts a known database, or the only one, or
-// the one with the name of the StatefulSet. It returns nil if none of this applies.
+// mainContainer returns the container that starts a known database, or else the only one, or else the one named after the StatefulSet, or
+// nil.
 func mainContainer(c collected, set map[string]any) (map[string]any, start) {
 	all := items(set, "spec", "template", "spec", "containers")
 	pods, err := podsOf(c, set)
@@ -36,7 +36,7 @@ func mainContainer(c collected, set map[string]any) (map[string]any, start) {
 	return nil, start{}
 }
 
-// podsOf reads the pods of a StatefulSet, with the variables that they have from ConfigMaps.
+// podsOf parses a StatefulSet's pod template and resolves the variables that come from ConfigMaps.
 func podsOf(c collected, set map[string]any) (startup.Pods, error) {
 	pods, err := startup.Of(fields(set, "spec", "template"), text(set, "spec", "serviceName"), c.Namespace, c.Domain)
 	pods.Imported = map[string]map[string]string{}
@@ -60,8 +60,8 @@ func podsOf(c collected, set map[string]any) (startup.Pods, error) {
 	return pods, err
 }
 
-// readStart reads under which names the replicas know one another, and where their certificates are. It also checks the port,
-// since the commands of a profile use the profile's own.
+// readStart reads the advertised host name and the certificate location. It also checks the port, because the profile's commands use a
+// fixed one.
 func readStart(started startup.Start, c collected, set map[string]any) start {
 	known, line := started.Known, started.Command
 	how, flags := start{profile: known.Name, title: known.Running.Title, model: known.Model}, known.Running
@@ -104,13 +104,13 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 	return how
 }
 
-// pattern returns a replica's name with placeholders for the parts that differ between clusters.
+// pattern replaces the cluster-specific parts of a replica's host name with placeholders.
 func pattern(host string, c Cluster) string {
 	host = strings.ReplaceAll(host, "."+c.Namespace+".svc", ".{namespace}.svc")
 	if rest, ok := strings.CutSuffix(host, ".svc."+c.Domain); ok {
 		return rest + ".svc.{domain}"
 	}
-	if rest, ok := strings.CutSuffix(host, "."+c.Namespace); ok && strings.Contains(rest, ".") { // otherwise it is the Service
+	if rest, ok := strings.CutSuffix(host, "."+c.Namespace); ok && strings.Contains(rest, ".") { // otherwise the label is the Service name
 		return rest + ".{namespace}"
 	}
 	return host

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// named is a way to start a database, with the container's variables as name: value.
+// named is one way to start a database.
 type named struct {
 	name, profile, advertised string
 	command, args             []any
@@ -23,7 +23,6 @@ const (
 	full    = "{pod}.db.{namespace}.svc.cluster.local"
 )
 
-// starts returns the ways in which people start databases.
 func starts() []named {
 	shell := func(script string) []any { return []any{"/bin/bash", "-ecx", script} }
 	insecure := []any{"--insecure", "--cluster-name=bank", "--locality=region=r,zone=z"}
@@ -102,7 +101,6 @@ func starts() []named {
 	}
 }
 
-// The command line of a database stays exactly the same, and its meaning is understood.
 func TestStarts(t *testing.T) {
 	var said strings.Builder
 	for _, s := range starts() {
@@ -147,12 +145,11 @@ func TestStarts(t *testing.T) {
 	golden.Assert(t, said.String(), "notes-starts.golden")
 }
 
-// Clusters can have any DNS domain, and so can their replicas.
 func TestClusterDomains(t *testing.T) {
 	start := []any{"/bin/sh", "-c", "exec cockroach start --insecure --advertise-host $(hostname -f)"}
 	for _, test := range []struct {
 		name       string
-		domains    [2]string // as the clusters' DNS says; empty: not readable
+		domains    [2]string // as read from cluster DNS; empty if unreadable
 		join       string
 		advertised string
 		hosts      [2]string

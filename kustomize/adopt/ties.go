@@ -13,9 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// New clusters get the base, which was made for the old ones. This file finds what in it is tied to those, and what it lacks.
+// New clusters use the base that was exported from the source clusters. This file finds what is missing from it or not portable.
 
-// checkOld looks at the clusters in which the database runs.
 func (w *way) checkOld() {
 	for _, c := range w.clusters[:w.old] {
 		set := c.sets[0]
@@ -42,12 +41,11 @@ func (w *way) checkOld() {
 	}
 }
 
-// ordered reports whether a StatefulSet starts its pods one after the other.
 func ordered(set map[string]any) bool { return text(set, "spec", "podManagementPolicy") != "Parallel" }
 
-// sameEverywhere reports whether the base needs no part for single clusters.
+// sameEverywhere reports whether the base needs no per-cluster components.
 func sameEverywhere(clusters []collected) bool {
-	files, _ := base(clusters) // it was written before
+	files, _ := base(clusters) // it already succeeded once
 	for name := range files {
 		if strings.HasPrefix(name, "base/clusters/") {
 			return false
@@ -56,7 +54,7 @@ func sameEverywhere(clusters []collected) bool {
 	return true
 }
 
-// checkNeeded refuses objects that the pods need, and that are not in the base: a new cluster would lack them.
+// checkNeeded reports objects that the pods need and that the new clusters would lack.
 func (w *way) checkNeeded(c collected, needed references) {
 	for _, of := range []struct {
 		kind  string
@@ -81,7 +79,7 @@ func (w *way) checkNeeded(c collected, needed references) {
 	}
 }
 
-// checkVolumes refuses data that a restart would lose, and disks that only the old cluster has.
+// checkVolumes refuses data that a restart would lose, and notes PVCs that exist only in the source cluster.
 func (w *way) checkVolumes(c collected, set map[string]any) {
 	claims, lasting := items(set, "spec", "volumeClaimTemplates"), false
 	for _, v := range items(set, "spec", "template", "spec", "volumes") {
@@ -107,7 +105,7 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 	}
 }
 
-// checkServices names what only one cluster can have. Addresses and ports that the cluster chooses are not in the base at all.
+// checkServices notes load balancers, fixed IPs and external DNS names. Allocated IPs and ports are not in the base.
 func (w *way) checkServices(c collected) {
 	for _, s := range ofKind(c.objects, "Service") {
 		var own []string
@@ -129,7 +127,7 @@ func (w *way) checkServices(c collected) {
 	}
 }
 
-// checkNew looks at the clusters into which the database is to go, and gives them what they need beside the base.
+// checkNew checks the new clusters and adds the patches that they need.
 func (w *way) checkNew() {
 	first := w.clusters[0]
 	set, inBase := first.sets[0], named(w.baseObjects("StatefulSet"), "StatefulSet", w.set)
@@ -156,10 +154,10 @@ func (w *way) checkNew() {
 	}
 }
 
-// checkRegions compares the regions that people gave with those of the nodes. The names are theirs to choose, but two clusters that fail
-// together must not count as two regions.
+// checkRegions compares the specified regions with the nodes' region labels. The names may differ, but two clusters in one region must
+// not count as two regions.
 func (w *way) checkRegions() {
-	first := map[string]collected{} // by the region of its nodes
+	first := map[string]collected{} // by node region
 	for _, c := range w.clusters {
 		if len(c.Offers.Nodes) == 0 {
 			continue
@@ -179,12 +177,12 @@ func (w *way) checkRegions() {
 	}
 }
 
-// patch sets one field of an object of the base in this cluster.
+// patch sets one field of a base object in this cluster.
 func (f *collected) patch(why string, object map[string]any, path, value string) {
 	f.addPatch(why, object, jsonOp("add", path, value))
 }
 
-// bindAccounts gives the Roles to the accounts of a cluster's own namespace: kustomize leaves the one that a binding names.
+// bindAccounts points RoleBinding subjects to the new cluster's namespace, because kustomize keeps an explicit subject namespace.
 func (w *way) bindAccounts(c *collected) {
 	first := w.clusters[0]
 	for _, binding := range ofKind(first.objects, "RoleBinding") {
@@ -201,9 +199,9 @@ func (w *way) bindAccounts(c *collected) {
 	}
 }
 
-// checkNodes says if the pods ask for nodes that a cluster does not have.
+// checkNodes adds a note if no node of the cluster matches the pods' node selector and affinity.
 func (w *way) checkNodes(c *collected, set map[string]any) {
-	pods, _ := podsOf(w.clusters[0], set) // it was recognised
+	pods, _ := podsOf(w.clusters[0], set) // detection already parsed it
 	wanted := nodeaffinity.NewRequiredNodeAffinity(pods.Spec.NodeSelector, pods.Spec.Affinity)
 	if len(c.Offers.Nodes) > 0 && !slices.ContainsFunc(c.Offers.Nodes, func(n regions.NodeRoom) bool {
 		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})

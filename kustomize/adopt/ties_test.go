@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refused checks that the database is unfit, and that the error names something.
+// refused expects a NotAdoptableError that contains wantText.
 func (m move) refused(t *testing.T, names string) {
 	t.Helper()
 	_, err := adopt.Files(m.from, m.Options)
@@ -28,7 +28,6 @@ func (a adopted) object(cluster, kind string) map[string]any {
 
 func specOf(object map[string]any) map[string]any { return object["spec"].(map[string]any) }
 
-// What cannot be changed in the old cluster stays, and the new ones get what they need.
 func TestImmutableFields(t *testing.T) {
 	m := moving(t, script, "accessModes:", "storageClassName: gp3\n      accessModes:", "replicas: 3", "replicas: 5")
 	m.Into[1].Offers.StorageClasses = []regions.StorageClass{{Name: "gp3"}}
@@ -93,7 +92,7 @@ func TestTiesAreRefused(t *testing.T) {
 	m.refused(t, "--namespace euw1=")
 }
 
-// Two clusters of one region survive no loss of it, whatever they are called.
+// Two clusters in one region fail together, regardless of the region names in the topology.
 func TestRegionsOfTheNodes(t *testing.T) {
 	in := func(regionsOfNodes ...string) move {
 		m := moving(t, script)
@@ -106,7 +105,7 @@ func TestRegionsOfTheNodes(t *testing.T) {
 	in("mars", "mars").refused(t, "mars")
 }
 
-// A database in two clusters goes on to a third, if one command suits all.
+// The source clusters must use the same command.
 func TestFromTwoClusters(t *testing.T) {
 	two := func(flags string) move {
 		m, other := moving(t, vendors), moving(t, vendors, "--http-addr 0.0.0.0", flags)

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// writeTopology writes the topology with a comment for each choice. It promises the most that the layout can keep, as computed
-// by regions.Parse. The error lists what Parse finds wrong.
+// writeTopology returns a commented topology with the strongest survival goal that the layout meets, as regions.Parse computes it. The
+// error lists the validation errors.
 func writeTopology(clusters []collected, sets []string, db database, o Options) ([]byte, regions.Failure, error) {
 	name := cmp.Or(o.Name, sets[0])
 	draft := topologyText(clusters, sets, db, o, name, "")
@@ -25,7 +25,6 @@ func writeTopology(clusters []collected, sets []string, db database, o Options) 
 	return []byte(topologyText(clusters, sets, db, o, name, survival(t, db))), t.Spec.Survive.Failure, nil
 }
 
-// survival writes the promise that was computed.
 func survival(t *regions.Topology, db database) string {
 	s := t.Spec.Survive
 	if s.Model == regions.ModelNone {
@@ -188,8 +187,7 @@ func writeRegions(line func(string, ...any), clusters []collected, name string, 
 	}
 }
 
-// replicas returns the sizes in a cluster: a single number if the only StatefulSet has the name of the deployment, or else the
-// size of each.
+// replicas uses replicas if the only StatefulSet has the deployment's name, and pools otherwise.
 func replicas(c collected, name string, sets []string) string {
 	if len(sets) == 1 && sets[0] == name {
 		return fmt.Sprintf("replicas: %d", c.sizes[name])
@@ -201,7 +199,7 @@ func replicas(c collected, name string, sets []string) string {
 	return "pools: {" + strings.Join(pools, ", ") + "}"
 }
 
-// zonesOf returns the zones in which the replicas run, by ordinal, each once. It returns none if the zone of any replica is not known.
+// zonesOf returns the distinct availability zones of the replicas in ordinal order, or nil if any is unknown.
 func zonesOf(c collected) []string {
 	var zones []string
 	for _, set := range c.sets {
@@ -223,7 +221,6 @@ func zonesOf(c collected) []string {
 	return zones
 }
 
-// scalars formats the elements of a list for YAML.
 func scalars(list []string) []string {
 	out := make([]string, len(list))
 	for i, s := range list {
@@ -232,7 +229,7 @@ func scalars(list []string) []string {
 	return out
 }
 
-// scalar writes a string so that YAML reads it back unchanged.
+// scalar quotes a string if needed, so that YAML reads it back unchanged.
 func scalar(s string) string {
 	out, err := yaml.Marshal(s)
 	if err != nil || strings.Contains(strings.TrimSuffix(string(out), "\n"), "\n") || strings.ContainsAny(s, "{}[],#") {

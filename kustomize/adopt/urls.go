@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize/startup"
 )
 
-// readURLs is readStart for a database whose members know one another by URLs.
+// readURLs is parseStartupConfig for a database whose members advertise URLs.
 func readURLs(how start, s startup.Start, c Cluster) start {
 	flags := s.Known.Running
 	if _, has := s.Setting(flags.ConfigFile); has {
@@ -42,11 +42,10 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 	return how
 }
 
-// ownAddress matches an address of a pod itself, or none.
+// ownAddress matches the pod's own address or an empty string.
 var ownAddress = regexp.MustCompile(`^((\w+://)?(\{pod\}|localhost\b|127\.0\.0\.1\b)[^,]*)?$`)
 
-// otherURLs says which URLs are not as the profile's commands expect: they have one scheme and the profile's ports, and a member is
-// advertised under one name.
+// otherURLs returns "" if all URL flags suit the profile's commands: one scheme, the profile's ports and one advertised host name.
 func otherURLs(s startup.Start, scheme, host string) string {
 	urls := s.Known.Running.URLs
 	for _, flag := range slices.Sorted(maps.Keys(urls)) {
@@ -65,7 +64,7 @@ func otherURLs(s startup.Start, scheme, host string) string {
 	return ""
 }
 
-// changesMembers says which part of a StatefulSet adds or removes members, or which ConfigMap of it. It is empty if none does.
+// changesMembers names the hook, script or ConfigMap that adds or removes members, or returns "".
 func changesMembers(known profiles.Facts, c collected, set map[string]any) string {
 	if known.Running.ChangesMembers == "" {
 		return ""
@@ -94,10 +93,9 @@ func changesMembers(known profiles.Facts, c collected, set map[string]any) strin
 	return ""
 }
 
-// comments matches the lines of a script that are comments.
 var comments = regexp.MustCompile(`(?m)^\s*#.*$`)
 
-// containersOf returns all containers of a StatefulSet's pods.
+// containersOf includes init containers.
 func containersOf(set map[string]any) []map[string]any {
 	spec := fields(set, "spec", "template", "spec")
 	return slices.Concat(items(spec, "initContainers"), items(spec, "containers"))

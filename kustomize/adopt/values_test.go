@@ -9,12 +9,11 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
-// misread returns words that some version of YAML reads as something other than text.
+// misread returns words that some YAML version parses as a non-string.
 func misread() []string {
 	return []string{"1", "007", "1.10", "1e3", "0x1f", "0o17", "1_000", "yes", "no", "On", "n", "true", "null", "2026-01-04"}
 }
 
-// The topology is read correctly, whatever the names of zones, contexts and namespaces are.
 func TestNamesThatYAMLMisreads(t *testing.T) {
 	for _, word := range misread() {
 		c := clusters(t)[0]
@@ -25,7 +24,7 @@ func TestNamesThatYAMLMisreads(t *testing.T) {
 				"spec":     map[string]any{"nodeName": fmt.Sprintf("n%d", ordinal)},
 			})
 		}
-		if name := strings.ToLower(word); !strings.ContainsAny(name, "._") { // it is a DNS label
+		if name := strings.ToLower(word); !strings.ContainsAny(name, "._") { // a valid DNS label
 			c.Name, c.Region, c.Namespace = name, "r-"+name, name
 		}
 		a := adopts(t, []adopt.Cluster{c}, adopt.Options{Zone: "db.example.com"})
@@ -36,7 +35,6 @@ func TestNamesThatYAMLMisreads(t *testing.T) {
 	}
 }
 
-// The same words in the arguments of the database, and texts that look like YAML.
 func TestValuesThatYAMLMisreads(t *testing.T) {
 	values := append(misread(), "a: b", "- a", "#a", "a #b", "'", `"`, "{a}", "*a", "&a", "!a", "%a", "@a", "`a`", "|", ">", "?", "=", "<<",
 		"~", "", " a", "a ", "\ta", "a\nb", "\na\n", "  a\nb\n\n", "a\r\nb", "a\u2028b", "\ufeffa", "12:30:45", "é")
@@ -59,7 +57,6 @@ func TestValuesThatYAMLMisreads(t *testing.T) {
 	}
 }
 
-// If each region pulls the same image from a registry of its own, it is still one database.
 func TestImagesOfEachRegionsRegistry(t *testing.T) {
 	const start = "args: [start, --insecure, --join=db-0.db, --advertise-host=$(POD_NAME).db]\n          env: [{name: POD_NAME, " +
 		"valueFrom: {fieldRef: {fieldPath: metadata.name}}}]"

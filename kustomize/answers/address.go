@@ -6,8 +6,8 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// ReadAddress finds the replica with the given stable name in the list of members. It returns the member, and whether the
-// others look for it at the right address. A wrong one that must not be changed now is an error.
+// ReadAddress finds the replica host in the member list, and returns its member ID and whether its peer address is up to date. An
+// outdated address that must not be changed yet is an error.
 func ReadAddress(how kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
 	rows, err := readRows(how.Rows, stdout)
 	if err != nil {

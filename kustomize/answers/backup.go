@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// ReadBackup reads when the database's latest backup ended. If the database reports no time, there is no backup, and the time is zero.
+// ReadBackup returns the completion time of the latest backup, or the zero time if there is none.
 func ReadBackup(hook kustomize.Hook, stdout string) (time.Time, error) {
 	text, err := hook.Extract(stdout)
 	if err != nil {
@@ -17,7 +17,7 @@ func ReadBackup(hook kustomize.Hook, stdout string) (time.Time, error) {
 	return ReadTime(text)
 }
 
-// ReadTime reads a time in RFC 3339 or in seconds since 1970.
+// ReadTime parses an RFC 3339 timestamp or Unix seconds.
 func ReadTime(text string) (time.Time, error) {
 	if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.Unix(seconds, 0), nil

@@ -10,16 +10,16 @@ import (
 
 // Disk is one of the database's disks. Sizes are in bytes.
 type Disk struct {
-	Host string // the name of its replica
+	Host string // the replica's DNS name
 	Used int64
-	Free int64 // up to the limit to which the database fills the disk
-	// Capacity is the size of its file system, and Available what nobody uses of that.
+	Free int64 // below the database's fill limit
+	// Capacity and Available are the file system's total and unused size.
 	Capacity, Available int64
-	// Busy is the part of its processors that the replica uses; nil: not known.
+	// Busy is the replica's CPU utilisation between 0 and 1, or nil if unknown.
 	Busy *float64
 }
 
-// ReadDisks reads what a database printed about its disks.
+// ReadDisks parses the output of the disk usage query.
 func ReadDisks(how kustomize.Stores, stdout string) ([]Disk, error) {
 	read, err := readCSV(kustomize.Table{
 		Name: "disks", Key: how.Address, Same: []string{how.Capacity, how.Available, how.Used, how.Busy},

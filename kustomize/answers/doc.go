@@ -1,7 +1,6 @@
-// Package answers reads what databases print when quorate asks them: whether they are healthy, who leads, which members there
-// are and where the others look for them, how many vote, whether there is a quorum, how full the disks are, and when the latest
-// backup ended.
+// Package answers parses the output of database queries: health, leader, members, peer addresses, voters, quorum, disk usage and backups.
+// Start with EvaluateHealth in health_check.go.
 //
-// A profile says what to ask and how to read the answer (package kustomize: Gate, Ask, Voters and the like), so nothing here
-// depends on a particular database. All functions work on text: the caller runs the commands and passes their output.
+// The profile (package kustomize) defines each query and its output format, so nothing here depends on a specific database. The caller
+// runs the commands.
 package answers

@@ -9,26 +9,24 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// Answer is the answer of one cluster's replica to the questions about the database's health.
+// Answer is the result of running the health check commands in one cluster.
 type Answer struct {
 	Cluster string
-	// Problem says why nobody could be asked. If it is empty, Outputs has one entry per table.
+	// Problem is the reason why no replica could be queried. If it is empty, Outputs has one entry per table.
 	Problem string
 	Outputs []Output
 }
 
-// Judge reads what the database's health commands printed in all clusters, and says what is still wrong, in words for people.
-// If that is empty, the gate is open. hosts are the stable names of the replicas that there should be, and port is the
-// profile's SeedPort.
+// Judge returns the problems that the health check commands of all clusters show. The check passes if there are none. hosts are the
+// stable DNS names of the expected replicas, and port is the profile's SeedPort.
 //
-// An answer that cannot be read keeps the gate shut: a missing column does not prove health, and neither does a count that is
-// not a number (NULL). A command that fails keeps it shut too, whatever it prints; its output is judged all the same, since it
-// says more.
+// Unparsable output fails the check, including a missing column or a NULL count. A failed command also fails it, but its output is still
+// evaluated for details.
 func Judge(gate kustomize.Gate, port int, answers []Answer, hosts []string) []string {
 	return JudgeWithout(gate, port, answers, hosts, nil)
 }
 
-// JudgeGrowing is JudgeWithout before a replica is added: missing copies are ignored, since the new replica may be what they need.
+// JudgeGrowing is EvaluateHealthExcluding before a replica is added. It ignores missing data copies, which the new replica may resolve.
 func JudgeGrowing(gate kustomize.Gate, port int, answers []Answer, hosts, absent []string) []string {
 	gate.Tables = slices.Clone(gate.Tables)
 	for i, t := range gate.Tables {
@@ -37,10 +35,10 @@ func JudgeGrowing(gate kustomize.Gate, port int, answers []Answer, hosts, absent
 	return JudgeWithout(gate, port, answers, hosts, absent)
 }
 
-// JudgeWithout is Judge while clusters do not answer. Problems of their replicas, the absent ones, do not shut the gate, and
-// neither does what the database lacks because of them.
+// JudgeWithout is EvaluateHealth while clusters are unavailable. It ignores problems of their replicas, and data copies that are missing
+// because of them.
 func JudgeWithout(gate kustomize.Gate, port int, answers []Answer, hosts, absent []string) []string {
-	said := map[string][]string{} // problem → clusters that reported it
+	said := map[string][]string{}
 	views := make([][]clusterView, len(gate.Tables))
 	judge := judgeOnce(crew{port, hosts, absent})
 	for _, a := range answers {
@@ -70,13 +68,13 @@ func JudgeWithout(gate kustomize.Gate, port int, answers []Answer, hosts, absent
 	return out
 }
 
-// verdict is the judgement on one output.
+// verdict is the evaluation of one command's output.
 type verdict struct {
 	problems []string
-	rows     map[string]string // as in a clusterView; nil if the output is not a table
+	rows     map[string]string // as in clusterView; nil if the output is not a table
 }
 
-// judgeOnce judges outputs, but equal outputs for the same table only once: most clusters print the same.
+// judgeOnce evaluates each distinct output of a table once, because most clusters print the same.
 func judgeOnce(c crew) func(kustomize.Table, Output) verdict {
 	type question struct {
 		table string
@@ -106,13 +104,13 @@ func judgeOutput(t kustomize.Table, o Output, c crew) verdict {
 	}
 	lacks := read.lacks(t, c)
 	problems := judgeTable(t, *read, c, lacks)
-	if o.ExitCode != 0 && !lacks && !read.endsFull(t, o.ExitCode) { // clients fail if one member does not answer
+	if o.ExitCode != 0 && !lacks && !read.endsFull(t, o.ExitCode) { // clients fail if any member is unreachable
 		problems = append(problems, ended(t, o))
 	}
 	return verdict{problems, read.everywhere(t)}
 }
 
-// ended says how a command failed, with the first line that is meant for people.
+// ended includes the first human-readable line of the output.
 func ended(t kustomize.Table, o Output) string {
 	for line := range strings.SplitSeq(o.Stderr+"\n"+o.Stdout, "\n") {
 		line = strings.TrimSpace(line)
@@ -123,7 +121,7 @@ func ended(t kustomize.Table, o Output) string {
 	return fmt.Sprintf("the %s query failed with exit code %d and no output", t.Name, o.ExitCode)
 }
 
-// judgeTable applies the rules of a table to one answer. lacks says that absent members are broken or missing in it.
+// judgeTable applies a table's rules to one output. degraded means that unavailable members are unhealthy or missing in it.
 func judgeTable(t kustomize.Table, read table, c crew, lacks bool) []string {
 	members, problems := read.members(t, c)
 	for _, m := range members {
@@ -147,13 +145,13 @@ func judgeTable(t kustomize.Table, read table, c crew, lacks bool) []string {
 	return problems
 }
 
-// alive reports whether all True columns of a row are true. Rows that are neither expected nor alive are former members: their
-// counts are from the moment when they died, and what is missing because of them shows in the counts of the living.
+// alive reports whether all True columns are true. Rows that are neither expected nor live are previous members: their counts are stale,
+// and the live members' counts show any missing data.
 func alive(t kustomize.Table, r row) bool {
 	return !slices.ContainsFunc(t.True, func(column string) bool { return !r.isTrue(column) })
 }
 
-// broken returns the rules for single rows that the member breaks.
+// broken describes the per-row rules that the member violates.
 func (m member) broken(t kustomize.Table) []string {
 	var out []string
 	for _, column := range t.True {
@@ -180,7 +178,7 @@ func (m member) sentence(t kustomize.Table, column string) string {
 	return text
 }
 
-// nonZero says if the counts in a column are not all zero over the rows of the members.
+// nonZero returns "" if the column is zero for all members.
 func nonZero(column string, members []member) string {
 	sum := 0
 	for _, m := range members {
@@ -196,7 +194,7 @@ func nonZero(column string, members []member) string {
 	return ""
 }
 
-// disagree says if the members do not all have the same value in a column, or if one has none.
+// disagree returns "" if all members report the same non-zero value in a column.
 func disagree(t kustomize.Table, column string, members []member) string {
 	what := t.Words[column]
 	if what == "" {

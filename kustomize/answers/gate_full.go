@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// excused reports whether the rule for a column does not apply to a row: the database may be full, and the row says nothing else.
+// excused reports whether a column's rule is waived: quota alarms are tolerated, and the row shows no other error.
 func (r row) excused(t kustomize.Table, column string) bool {
 	if !t.MayBeFull || column != t.WhileFull.Excuses {
 		return false
@@ -24,12 +24,12 @@ func (r row) excused(t kustomize.Table, column string) bool {
 	})
 }
 
-// endsFull reports whether a command has its exit code because the database is full, and may be.
+// endsFull reports whether a tolerated quota alarm explains the exit code.
 func (read table) endsFull(t kustomize.Table, exitCode int) bool {
 	return t.MayBeFull && exitCode == t.WhileFull.ExitCode &&
 		slices.ContainsFunc(read.rows, func(r row) bool { return r.excused(t, t.WhileFull.Excuses) })
 }
 
-// HasRoom reports whether a tenth of a quota is free beside the member's data. A database may refuse a write that would take it over its
-// quota, and so be full a little below it. Nothing is known to fit into a quota of 0.
+// HasRoom reports whether at least 10% of a quota is free. A database may reject a write that would exceed the quota, so it can be full
+// slightly below it. A quota of 0 is unknown and has no headroom.
 func (s Space) HasRoom(quota int64) bool { return quota > 0 && s.Size <= quota-quota/10 }

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize/answers"
 )
 
-// What members print under the alarm NOSPACE passes the gate only where the database may be full, and nothing else does.
+// The NOSPACE alarm passes only if quota alarms are tolerated. Any other error still fails.
 func TestGateWhileFull(t *testing.T) {
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)

@@ -7,21 +7,20 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// crew are the replicas, by their stable names, with which a database's answers are compared.
+// crew are the stable DNS names of the replicas that the output must list.
 type crew struct {
 	port  int // the profile's SeedPort
 	hosts []string
-	// absent are the replicas of clusters that do not answer. They may be broken or missing.
+	// absent are the replicas of unavailable clusters. They may be unhealthy or missing.
 	absent []string
 }
 
-// member is a row that counts. host is empty if the row is not one of the expected hosts.
+// member is a row to evaluate. host is empty if it matches no expected host.
 type member struct {
 	host string
 	row  row
 }
 
-// name returns the name for messages.
 func (m member) name(t kustomize.Table) string {
 	if m.host != "" {
 		return m.host
@@ -29,7 +28,7 @@ func (m member) name(t kustomize.Table) string {
 	return m.row.text(t.Key)
 }
 
-// members returns the rows that count, with those of the expected hosts first, and what is wrong with the list of members.
+// members returns the rows to evaluate, expected hosts first, and the problems with the member list.
 func (read table) members(t kustomize.Table, c crew) (members []member, problems []string) {
 	taken, listed := map[int]bool{}, read.index(t)
 	for _, host := range c.hosts {
@@ -41,8 +40,7 @@ func (read table) members(t kustomize.Table, c crew) (members []member, problems
 		if t.Exact && len(rows) > 1 {
 			problems = append(problems, fmt.Sprintf("%s is listed %d times in the database's %s", host, len(rows), t.Name))
 		}
-		// The newest row is the right one: rows are in the order of member numbers, and a replica that lost its disk leaves an
-		// older row behind.
+		// Use the last row: rows are ordered by member ID, and a replica that lost its volume leaves a stale row.
 		last := rows[len(rows)-1]
 		members = append(members, member{host, read.rows[last]})
 		for _, i := range rows {
@@ -74,7 +72,7 @@ func stranger(t kustomize.Table, r row) string {
 		"topology", t.Name, t.Key)
 }
 
-// lacks reports whether an absent member is broken in the answer, or not in it at all.
+// lacks reports whether a member of an unavailable cluster is unhealthy or missing in the table.
 func (read table) lacks(t kustomize.Table, c crew) bool {
 	listed := read.index(t)
 	return slices.ContainsFunc(c.absent, func(host string) bool {

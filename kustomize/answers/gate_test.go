@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// The answer of `cockroach node status --ranges --format=csv`, as version 25.4 writes it.
+// statusHeader is from `cockroach node status --ranges --format=csv`, version 25.4.
 const statusHeader = "id,address,sql_address,build,started_at,updated_at,locality,attrs,is_available,is_live," +
 	"replicas_leaders,replicas_leaseholders,ranges,ranges_unavailable,ranges_underreplicated\n"
 
@@ -31,7 +31,7 @@ func testProfile(t testing.TB, name string) kustomize.Profile {
 	return p
 }
 
-// judged writes what is wrong with answers, one problem per line.
+// judged writes one problem per line.
 func judged(said *strings.Builder, name string, p kustomize.Profile, hosts []string, answers ...Answer) {
 	fmt.Fprintf(said, "%s:\n", name)
 	problems := Judge(*p.Hooks.Gate, p.SeedPort, answers, hosts)
@@ -43,7 +43,6 @@ func judged(said *strings.Builder, name string, p kustomize.Profile, hosts []str
 	}
 }
 
-// Problems that the replicas of a silent cluster cause do not keep the gate shut; other problems do.
 func TestJudgeWithout(t *testing.T) {
 	p := testProfile(t, "cockroachdb")
 	here, away := []string{"bank-0.use1.bank.example.com"}, []string{"bank-0.usw1.bank.example.com"}
@@ -99,7 +98,7 @@ func TestJudge(t *testing.T) {
 	golden.Assert(t, said.String(), "gate-table.golden")
 }
 
-// The answers of etcdctl 3.6 and 3.7 (they print the same): two members.
+// The output of etcdctl 3.6 and 3.7 for two members.
 const (
 	etcdHealth = `[{"endpoint":"http://kv-0.eu.kv.example.com:2379","health":true,"took":"5.7ms"},` +
 		`{"endpoint":"http://kv-0.no.kv.example.com:2379","health":true,"took":"6.1ms"}]` + "\n"
@@ -212,7 +211,7 @@ func TestReadLeader(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-leader.golden")
 }
 
-// FuzzJudge: whatever a command prints, an expected member without a row of its own keeps the gate shut.
+// FuzzJudge checks that no output passes the health check if an expected member has no row.
 func FuzzJudge(f *testing.F) {
 	f.Add(statusHeader+statusRow("1", "bank-0.use1", "true", "true", "0", "0"), 0)
 	f.Add("address,is_live,is_available,ranges_unavailable,ranges_underreplicated\nx,true,true,0,0\n", 0)

@@ -10,13 +10,12 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// clusterView has the columns of one cluster's answer that must be the same everywhere.
+// clusterView holds the columns of one cluster's output that must match across clusters.
 type clusterView struct {
 	cluster string
-	rows    map[string]string // key → the columns as text
+	rows    map[string]string // formatted columns by key
 }
 
-// disagreements says how the clusters' answers differ.
 func disagreements(t kustomize.Table, views []clusterView) []string {
 	if len(t.Same) == 0 {
 		return nil

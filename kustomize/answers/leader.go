@@ -6,8 +6,8 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// ReadLeader reads what a replica said about itself: which member it is, and which member leads, which may be itself. Unless
-// there is an error, self is not empty. leader is empty if the replica knows of none.
+// ReadLeader returns a replica's member ID and that of its leader, which may be the same. self is non-empty on success. leader is empty
+// if the replica has no leader.
 func ReadLeader(ask kustomize.Ask, stdout string) (self string, leader string, err error) {
 	rows, err := readRows(ask.Rows, stdout)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ReadMembers reads the database's list of its members. Which replicas they are is left to the caller. An answer without any member
-// is an error: it would look as if all had left.
+// ReadMembers parses the database's member list; the caller maps members to replicas. An empty list is an error, because it would suggest
+// that all members were removed.
 func ReadMembers(how kustomize.MemberTable, stdout string) (regions.DatabaseMembers, error) {
 	columns := slices.DeleteFunc([]string{how.Address, how.Live, how.State, how.Holds}, func(c string) bool { return c == "" })
 	read, err := readTable(kustomize.Table{Name: "members", Format: how.Format, Rows: how.Rows, Key: how.Member, Same: columns}, stdout)
@@ -21,7 +21,7 @@ func ReadMembers(how kustomize.MemberTable, stdout string) (regions.DatabaseMemb
 	var out regions.DatabaseMembers
 	for _, r := range read.rows {
 		m := readMember(how, r)
-		if m.ID == "" || strings.Trim(m.ID, "0123456789") != "" { // it becomes an argument
+		if m.ID == "" || strings.Trim(m.ID, "0123456789") != "" { // the ID is later passed as an argument
 			return nil, fmt.Errorf("the member list has a non-numeric value in field \"%s\": %s", how.Member, r.quoted(how.Member))
 		}
 		out = append(out, m)

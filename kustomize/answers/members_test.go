@@ -19,7 +19,7 @@ func membersOf(t *testing.T, profile string) kustomize.Members {
 	return p.Members
 }
 
-// printedByEtcd returns what etcdctl printed. Its lists are the same in v3.6.16 and v3.7.3, and so is the last line of its errors.
+// printedByEtcd returns recorded output. The lists and the last line of errors are the same in v3.6.16 and v3.7.3.
 func printedByEtcd(t *testing.T, name string) string {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join("testdata", "etcd", name))
@@ -37,10 +37,10 @@ func TestMembersOfARealEtcd(t *testing.T) {
 	eu, us := member("93943231405812643", "kv-0.eu1", true, false), member("3810961428118664096", "kv-0.us1", true, false)
 	ap := member("11655975747234347799", "kv-0.ap1", true, false)
 	for file, want := range map[string]regions.DatabaseMembers{
-		"founder-unstarted.json": {eu, us, member(ap.ID, "kv-0.ap1", false, false)}, // it has a name all the same
+		"founder-unstarted.json": {eu, us, member(ap.ID, "kv-0.ap1", false, false)}, // it has a name although it has not started
 		"learner-unstarted.json": {member("89982865672603420", "kv-1.eu1", false, true), eu, us, ap},
 		"learner.json":           {member("89982865672603420", "kv-1.eu1", true, true), eu, us, ap},
-		"lost.json":              {eu, us, ap}, // nothing tells that the disk of the last one is gone
+		"lost.json":              {eu, us, ap}, // the list does not show that the last member lost its volume
 	} {
 		got, err := answers.ReadMembers(*membersOf(t, "etcd").List, printedByEtcd(t, file))
 		assert.NilError(t, err, file)
@@ -48,7 +48,7 @@ func TestMembersOfARealEtcd(t *testing.T) {
 	}
 }
 
-// Taken for a list, any of these would say that a member has left, or make an argument of somebody's text.
+// If accepted, each of these would suggest that a member was removed, or inject text into a command's arguments.
 func TestWhatIsNoListOfMembers(t *testing.T) {
 	for _, stdout := range []string{
 		"", "{}", `{"members":[]}`, `{"members":[{"peerURLs":["http://a:1"]}]}`, `{"members":[{"ID":"--all","peerURLs":["http://a:1"]}]}`,
@@ -84,7 +84,7 @@ func TestRefusalsOfARealEtcd(t *testing.T) {
 	}
 }
 
-// The rows are as cockroachlabs.com, "Node Shutdown", shows them, in the forms that pkg/cli gives to CSV.
+// The rows follow "Node Shutdown" on cockroachlabs.com, in the CSV format of pkg/cli.
 func TestMembersOfCockroachDB(t *testing.T) {
 	m := membersOf(t, "cockroachdb")
 	got, err := answers.ReadMembers(*m.List, "id,address,is_live,gossiped_replicas,membership\n"+
@@ -109,7 +109,7 @@ func TestMembersOfCockroachDB(t *testing.T) {
 	assert.Assert(t, !m.Later(blocked("0 of 2 live stores are able to take a new replica for the range")))
 }
 
-// Before v3.6.12 a new address gives a learner its vote, whether it has caught up or not.
+// Before v3.6.12, changing a learner's address promotes it, even if it has not caught up.
 func TestALearnerKeepsItsAddress(t *testing.T) {
 	how, list := *membersOf(t, "etcd").Address, printedByEtcd(t, "learner.json")
 	_, right, err := answers.ReadAddress(how, list, "kv-1.eu1.kv.db.example.com", 2379)

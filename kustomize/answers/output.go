@@ -2,14 +2,14 @@ package answers
 
 import "quorate.dev/quorate/kustomize"
 
-// Output is what a command printed, and how it ended.
+// Output is the result of running a command.
 type Output struct {
 	Stdout, Stderr string
 	ExitCode       int
-	Failure        string // why the command could not be run; empty if it was run
+	Failure        string // why the command could not run; empty if it ran
 }
 
-// Succeeded reports whether the work of a hook is done, now or earlier.
+// Succeeded reports whether a hook succeeded or its work was already done.
 func (o Output) Succeeded(hook kustomize.Hook) bool {
 	return o.Failure == "" && (o.ExitCode == 0 || hook.Done(o.text()))
 }

@@ -8,17 +8,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// QuorumAnswer is the answer of one replica to something that only a database with a quorum can answer.
+// QuorumAnswer is the result of probing one replica for a quorum.
 type QuorumAnswer struct {
 	Replica regions.ReplicaID
-	// Serves: the database answered.
+	// Serves is true if a read that needs a quorum succeeded.
 	Serves bool
-	// Problem says why it is not known. It is empty if the database answered, and also if it said that it has no quorum.
+	// Problem is the reason why the status is unknown. It is empty if the read succeeded or the replica reported quorum loss.
 	Problem string
 }
 
-// ReadQuorum reads what the hooks Serves and NoQuorum printed in a replica. Both are asked at the same time. There is no quorum
-// only if the database says so itself: a command that was refused, interrupted or failed otherwise proves nothing.
+// ReadQuorum evaluates the output of the Serves and NoQuorum hooks, which run concurrently. Only the database's own report counts as
+// quorum loss; a denied, interrupted or otherwise failed command is inconclusive.
 func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumAnswer {
 	answer := QuorumAnswer{Replica: id}
 	switch {
@@ -36,17 +36,16 @@ func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Ou
 	return answer
 }
 
-// Unanswered returns the output of a command that could not be run, or not to its end. It contains the reason without the
-// command's arguments, which would not help readers.
+// Unanswered returns the Output of a command that could not run or finish. The command's arguments are removed from the reason.
 func Unanswered(argv []string, reason string) Output {
 	return Output{Failure: strings.ReplaceAll(reason, strings.Join(argv, " "), argv[0])}
 }
 
-// QuorumPatience is the total time for asking replicas whether they have a quorum.
+// QuorumPatience is the total time allowed for probing the replicas.
 const QuorumPatience = 30 * time.Second
 
-// QuorumAtOnce is the largest number of replicas that are asked at the same time.
+// QuorumAtOnce is the maximum number of replicas probed in parallel.
 const QuorumAtOnce = 64
 
-// KnowsQuorum reports whether replicas can be asked whether they have a quorum.
+// KnowsQuorum reports whether the profile has both quorum hooks.
 func KnowsQuorum(hooks kustomize.Hooks) bool { return hooks.Serves != nil && hooks.NoQuorum != nil }

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The output of etcd v3.6.16, and of CockroachDB according to its sources. Only what a member itself says counts.
+// The output is from etcd v3.6.16 and from CockroachDB's source code.
 func TestReadQuorum(t *testing.T) {
 	t.Parallel()
 	failed := answers.Output{Stderr: "Error: context deadline exceeded", ExitCode: 1}

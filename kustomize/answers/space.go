@@ -9,20 +9,20 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// Space is how large the data of one member is. Sizes are in bytes.
+// Space is one member's data size and quota, in bytes.
 type Space struct {
-	Host        string // the name of its replica
+	Host        string // the replica's DNS name
 	Size, InUse int64
-	Quota       int64 // 0: the member does not say
+	Quota       int64 // 0 if not reported
 	Revision    int64
-	// Alarm: the member knows that the database takes no writes for lack of space. It need not be the one that is full.
+	// Alarm is true if the member reports the quota alarm, which another member may have raised.
 	Alarm bool
 }
 
-// Alarmed reports whether a member knows of the alarm.
+// Alarmed returns m.Alarm.
 func Alarmed(m Space) bool { return m.Alarm }
 
-// ReadSpace reads what a database printed about the size of its members. Those that did not answer are missing.
+// ReadSpace parses the output of the data size query. Unreachable members are omitted.
 func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 	alarm, err := regexp.Compile(how.Alarm)
 	if err != nil {
@@ -45,7 +45,7 @@ func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 			into   *int64
 		}{{how.Size, &member.Size}, {how.InUse, &member.InUse}, {how.Quota, &member.Quota}, {how.Revision, &member.Revision}} {
 			if r.value(figure.column) == nil {
-				continue // zero is left out
+				continue // zero values are omitted
 			}
 			if *figure.into, err = strconv.ParseInt(r.text(figure.column), 10, 64); err != nil || *figure.into < 0 {
 				return nil, fmt.Errorf("the database size query returned a non-numeric %s: %s", figure.column, r.quoted(figure.column))

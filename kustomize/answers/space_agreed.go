@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// AgreedSpace joins what the database said in several clusters, so that no single one decides. It has the members of which most
-// answers tell, by their names, each with the median of its figures, and with the alarm if most answers have it. Empty answers do
-// not count.
+// AgreedSpace merges the responses of several clusters, so that no single cluster decides. It returns the members in a majority of
+// non-empty responses, sorted by host, with median values and the majority's alarm state.
 func AgreedSpace(said [][]Space) []Space {
 	told, answered := map[string][]Space{}, 0
 	for _, answer := range said {

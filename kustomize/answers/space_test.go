@@ -17,8 +17,8 @@ func spaceHook(t *testing.T) kustomize.Space {
 	return *p.Hooks.Space
 }
 
-// The files are what three members with a quota of 8 MiB printed: new, filled, after the keys were deleted and one member was
-// defragmented, and with one member down.
+// The fixtures are from three members with an 8 MiB quota: new, full, after deleting keys and defragmenting one member, and with one
+// member down.
 func TestReadSpace(t *testing.T) {
 	for _, version := range []string{"v3.6.16", "v3.7.3"} {
 		read := func(state string) []answers.Space {

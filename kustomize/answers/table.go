@@ -15,13 +15,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// table is what a command printed, row by row.
 type table struct{ rows []row }
 
-// row is a CSV record by its header, or a JSON object. Its values are strings, booleans, json.Number, nil, lists and objects.
+// row is a CSV record keyed by its header, or a JSON object. Numbers are json.Number.
 type row map[string]any
 
-// readTable reads an answer in the format of the table. The error says what is wrong with the answer.
+// readTable parses output in the table's format.
 func readTable(t kustomize.Table, text string) (*table, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, fmt.Errorf("the %s query returned no output", t.Name)
@@ -57,7 +56,7 @@ func readCSV(t kustomize.Table, text string) (*table, error) {
 	out := &table{}
 	for _, record := range records[1:] {
 		r := row{}
-		for i, column := range slices.Backward(header) { // the first of two columns with the same name counts
+		for i, column := range slices.Backward(header) { // the first of duplicate columns wins
 			r[column] = record[i]
 		}
 		out.rows = append(out.rows, r)
@@ -65,10 +64,10 @@ func readCSV(t kustomize.Table, text string) (*table, error) {
 	return out, nil
 }
 
-// readRows reads the list of objects at a path of a JSON document.
+// readRows parses the list of objects at a path of a JSON document.
 func readRows(path, text string) ([]row, error) {
 	dec := json.NewDecoder(bytes.NewReader([]byte(text)))
-	dec.UseNumber() // IDs have 64 bits, of which a float keeps only 53
+	dec.UseNumber() // float64 would round 64-bit IDs
 	var document any
 	if err := dec.Decode(&document); err != nil {
 		return nil, fmt.Errorf("is not valid JSON: %w", err)
@@ -103,8 +102,7 @@ func at(path string) string {
 	return " at " + path
 }
 
-// value returns the value of a column. The name may also be a path into nested objects, separated by dots. It returns nil if
-// the column is missing.
+// value returns the value of a column or dotted path, or nil.
 func (r row) value(column string) any {
 	if v, ok := r[column]; ok {
 		return v
@@ -117,7 +115,7 @@ func (r row) value(column string) any {
 	return row(inner).value(rest)
 }
 
-// text returns the value of a column as one line. It is empty if the column is missing or null.
+// text returns a column as a string, or "" if it is missing or null.
 func (r row) text(column string) string {
 	switch v := r.value(column).(type) {
 	case nil:
@@ -131,16 +129,15 @@ func (r row) text(column string) string {
 	}
 }
 
-// compact writes a JSON value on one line.
 func compact(v any) string {
 	var out strings.Builder
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode(v) // what was read from JSON can be written
+	_ = enc.Encode(v) // decoded JSON always encodes
 	return strings.TrimSuffix(out.String(), "\n")
 }
 
-// quoted returns the value of a column for a message.
+// quoted formats a column's value for a message.
 func (r row) quoted(column string) string {
 	switch v := r.value(column).(type) {
 	case nil:
@@ -152,14 +149,13 @@ func (r row) quoted(column string) string {
 	}
 }
 
-// isTrue accepts the two spellings of SQL clients as well as that of JSON.
+// isTrue accepts JSON true and the SQL client spellings "true" and "t".
 func (r row) isTrue(column string) bool {
 	v := r.value(column)
 	return v == true || v == "true" || v == "t"
 }
 
-// isEmpty reports whether a column is missing, null, false or without content. Programs that write JSON often leave out zero
-// values (proto3 JSON mapping; Go's omitempty).
+// isEmpty reports whether a column is missing, null, false or empty. JSON encoders often omit zero values (proto3, omitempty).
 func (r row) isEmpty(column string) bool {
 	switch v := r.value(column).(type) {
 	case nil:
@@ -177,7 +173,7 @@ func (r row) isEmpty(column string) bool {
 	}
 }
 
-// figure returns a count. It returns false if the column has no number from zero on. A missing JSON field counts as zero.
+// figure returns a non-negative integer, or false. A missing JSON field counts as zero.
 func (r row) figure(column string) (int, bool) {
 	v := r.value(column)
 	if v == nil {
@@ -190,7 +186,6 @@ func (r row) figure(column string) (int, bool) {
 	return n, err == nil && n >= 0
 }
 
-// key returns what identifies the member of a row.
 func (r row) key(t kustomize.Table) string {
 	value := r.text(t.Key)
 	if t.KeyAfter != "" {
@@ -201,7 +196,6 @@ func (r row) key(t kustomize.Table) string {
 	return value
 }
 
-// index returns the numbers of the rows by their keys.
 func (t table) index(by kustomize.Table) map[string][]int {
 	out := map[string][]int{}
 	for i, r := range t.rows {
@@ -211,7 +205,7 @@ func (t table) index(by kustomize.Table) map[string][]int {
 	return out
 }
 
-// everywhere returns the columns that must be the same everywhere, by row.
+// everywhere formats the Same columns of each row, by member key.
 func (t table) everywhere(want kustomize.Table) map[string]string {
 	out := map[string]string{}
 	for _, r := range t.rows {
@@ -224,7 +218,7 @@ func (t table) everywhere(want kustomize.Table) map[string]string {
 	return out
 }
 
-// shorten keeps text of other programs on its line, and from filling the screen.
+// shorten makes external text safe to embed in a message.
 func shorten(s string) string { return regions.OneLine(beginning(s)) }
 
 func beginning(s string) string {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AsksVoters returns the command that tells how many voters the data has, or nil if the profile has none.
+// AsksVoters returns the command that reads the voter count, or nil if the profile has none.
 func AsksVoters(hooks kustomize.Hooks) *kustomize.Hook {
 	switch {
 	case hooks.Replication != nil:
@@ -21,7 +21,7 @@ func AsksVoters(hooks kustomize.Hooks) *kustomize.Hook {
 	return nil
 }
 
-// ReadRules reads what the command of AsksVoters printed.
+// ReadRules parses the output of VoterCountHook.
 func ReadRules(hooks kustomize.Hooks, stdout string) ([]regions.Replication, error) {
 	if hooks.Replication != nil {
 		return ReadReplication(*hooks.Replication, stdout)
@@ -29,7 +29,7 @@ func ReadRules(hooks kustomize.Hooks, stdout string) ([]regions.Replication, err
 	return ReadVoters(*hooks.Voters, stdout)
 }
 
-// ReadReplication reads the rules that a database printed. It keeps only those for the users' data, in the order of the database.
+// ReadReplication parses the replication rules and returns those for user data, in the database's order.
 func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replication, error) {
 	read, err := readCSV(kustomize.Table{Name: "replication rules", Key: how.Name, Same: []string{how.Rule}}, stdout)
 	if err != nil {
@@ -50,7 +50,7 @@ func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replic
 	return out, nil
 }
 
-// ReadPlacing reads how many ranges would lose their quorum with one region.
+// ReadPlacing parses the number of ranges that would lose quorum if one region failed.
 func ReadPlacing(how kustomize.Hook, stdout string) (regions.Placing, error) {
 	text, err := how.Extract(stdout)
 	if err != nil {
@@ -60,7 +60,7 @@ func ReadPlacing(how kustomize.Hook, stdout string) (regions.Placing, error) {
 	return regions.Placing{Left: left, Unknown: err != nil}, err
 }
 
-// ReadVoters counts the voting members of a database that has a single group.
+// ReadVoters counts the voting members of a database with a single quorum group.
 func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, error) {
 	rows, err := readRows(how.Rows, stdout)
 	if err != nil {
@@ -78,7 +78,7 @@ func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, err
 	return []regions.Replication{{Of: how.Of, Voters: voters}}, nil
 }
 
-// votersIn returns the number that the first matching expression finds in a rule; 0: none.
+// votersIn returns the number that the first matching expression captures in a rule, or 0.
 func votersIn(expressions []string, rule string) int {
 	for _, expression := range expressions {
 		if m := regexp.MustCompile(expression).FindStringSubmatch(rule); m != nil {

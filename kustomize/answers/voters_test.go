@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// zones is an answer to SHOW ZONE CONFIGURATIONS as CSV, in the form of the examples in CockroachDB's manual ("SHOW ZONE
-// CONFIGURATIONS", "Multi-Region Survival Goals") and of its logic tests (raw_config_sql of multi_region_zone_configs).
+// zones is SHOW ZONE CONFIGURATIONS output, modelled on CockroachDB's manual ("SHOW ZONE CONFIGURATIONS", "Multi-Region Survival Goals")
+// and logic tests (multi_region_zone_configs).
 const zones = `target,raw_config_sql
 RANGE default,"ALTER RANGE default CONFIGURE ZONE USING
 	range_min_bytes = 134217728,
@@ -67,7 +67,7 @@ func TestReadReplication(t *testing.T) {
 	}
 }
 
-// TestReadVoters: learners do not vote, and what JSON leaves out is false (etcd, api/etcdserverpb/rpc.proto).
+// Learners do not vote, and an omitted JSON field is false (etcd, api/etcdserverpb/rpc.proto).
 func TestReadVoters(t *testing.T) {
 	t.Parallel()
 	profile, err := kustomize.LoadProfile("etcd")

@@ -18,20 +18,17 @@ import (
 type Built struct {
 	Dir     string
 	YAML    []byte           // as returned by Build
-	Objects []map[string]any // as returned by Objects; the caller may keep and change them
-	Err     error            // why there is neither
+	Objects []map[string]any // as returned by Objects; owned by the caller
+	Err     error            // if set, YAML and Objects are nil
 }
 
-// minGroup is the number of directories with the same signature from which on it is worth the two builds that make and verify a template.
+// minGroup is the smallest group that justifies the two builds that create and verify a template.
 const minGroup = 3
 
-// All builds several directories among the same files. Each result, in the given order, is what Build and Objects return for
-// that directory alone.
+// All builds several directories from the same files. The results are in order, and equal those of Build and Objects for each directory.
 //
-// The overlays of many clusters differ only in a few plain values. Directories that differ in nothing else are built once, with
-// placeholders for these values; each result is then made by replacing the placeholders by its own values, for all directories
-// in parallel. variables.go says which values qualify. One member of each such group is also built by kustomize itself, and if
-// a single byte differs, so are all others: the shortcut only saves time, and never guesses.
+// Overlays often differ only in a few scalars (see signature.go). Such a group is built once with placeholders, which are then
+// substituted for each directory in parallel. One member is also built normally; if a single byte differs, so is the whole group.
 func All(files map[string][]byte, dirs []string) []Built {
 	w := &builder{files: files, out: make([]Built, len(dirs))}
 	for i, dir := range dirs {
@@ -51,7 +48,7 @@ func All(files map[string][]byte, dirs []string) []Built {
 	return w.out
 }
 
-// builder is one call of All.
+// builder holds the state of one call of All.
 type builder struct {
 	files     map[string][]byte
 	memory    filesys.FileSystem
@@ -59,7 +56,6 @@ type builder struct {
 	out       []Built
 }
 
-// inMemory returns a file system in memory with all files below its root.
 func inMemory(files map[string][]byte) (filesys.FileSystem, error) {
 	memory := anyNames{filesys.MakeFsInMemory()}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -70,7 +66,7 @@ func inMemory(files map[string][]byte) (filesys.FileSystem, error) {
 	return memory, nil
 }
 
-// kustomize returns the result of a build by kustomize itself.
+// kustomize runs kustomize on one directory.
 func (w *builder) kustomize(dir string) ([]byte, error) {
 	oneAtATime.Lock()
 	defer oneAtATime.Unlock()
@@ -85,13 +81,12 @@ func (w *builder) kustomize(dir string) ([]byte, error) {
 	return out, nil
 }
 
-// member is one directory with its signature.
 type member struct {
-	at        int // its place in out
+	at        int
 	signature signature
 }
 
-// groups groups the directories by signature, each group in the given order.
+// groups keeps the given order within each group.
 func (w *builder) groups() [][]member {
 	members := make([]member, len(w.out))
 	share := !w.ownSchema && shareable(w.files, w.dirs())
@@ -124,7 +119,7 @@ func (w *builder) dirs() []string {
 	return out
 }
 
-// filesOf returns the files below each directory, sorted.
+// filesOf returns the sorted files below each directory.
 func (w *builder) filesOf() map[string][]string {
 	out := map[string][]string{}
 	for _, b := range w.out {
@@ -159,7 +154,7 @@ func (w *builder) buildGroup(group []member) {
 	})
 }
 
-// matches reports whether the template gives the same result as kustomize did for this member.
+// matches reports whether the template reproduces kustomize's result for this member.
 func (w *builder) matches(built member, m template) bool {
 	b := w.out[built.at]
 	if b.Err != nil {
@@ -181,7 +176,7 @@ func (w *builder) buildEach(members []member) {
 	}
 }
 
-// inParallel runs a task for 0 … n-1, with as many at the same time as there are processors.
+// inParallel runs a task for 0 … n-1, at most GOMAXPROCS at a time.
 func inParallel(n int, task func(int)) {
 	var group errgroup.Group
 	group.SetLimit(runtime.GOMAXPROCS(0))

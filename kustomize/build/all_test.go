@@ -26,7 +26,7 @@ func dirsOf(r kustomize.Rendering) []string {
 	return dirs
 }
 
-// sameAsAlone compares every directory of one call of All with a build of that directory alone.
+// sameAsAlone compares each result of All with an individual build.
 func sameAsAlone(t rapid.TB, files map[string][]byte, dirs []string) {
 	t.Helper()
 	all := build.All(files, dirs)
@@ -86,10 +86,10 @@ func renderedFrom(t rapid.TB, text string) kustomize.Rendering {
 	return r
 }
 
-// taken matches names that a cluster must not have, since others in the zone have them: the regions below, the server, the seeds.
+// taken matches the DNS labels of regions, the DNS server and seeds.
 var taken = regexp.MustCompile(`^(r|ns|join-)[0-9]+$`)
 
-// fleet returns the text of a topology of clusters drawn at random, with names that YAML would read as something else among them.
+// fleet includes cluster names that YAML would parse as non-strings.
 func fleet(t *rapid.T) string {
 	var b strings.Builder
 	profile := rapid.SampledFrom([][2]string{
@@ -118,8 +118,7 @@ func fleet(t *rapid.T) string {
 	return b.String()
 }
 
-// With QUORATE_SEEDS there are more fleets than the few for which there is always time, and each template is compared with
-// every member of its group, not only through the result of All.
+// QUORATE_SEEDS runs more topologies, and also compares each template directly with every member of its group.
 func TestAllBuildsWhatBuildBuildsOfAnyFleet(t *testing.T) {
 	seeds, thorough := 5, false
 	if more, err := strconv.Atoi(os.Getenv("QUORATE_SEEDS")); err == nil {
@@ -149,7 +148,7 @@ spec:
       containers: [{name: db, image: "db:1", args: [one], env: [{name: A, value: a}, {name: B, value: b}]}]
 `
 
-// byHand returns four overlays as somebody may write them, each with its own value instead of VALUE and NUMBER.
+// byHand returns four overlays, each with its own VALUE and NUMBER.
 func byHand(base, overlay, patch string, values [4]string) (map[string][]byte, []string) {
 	files := map[string][]byte{"base/kustomization.yaml": []byte(base), "base/set.yaml": []byte(plainSet)}
 	var dirs []string
@@ -163,7 +162,7 @@ func byHand(base, overlay, patch string, values [4]string) (map[string][]byte, [
 	return files, dirs
 }
 
-// The effect of a value may depend on what it is, and kustomizations elsewhere may read it.
+// A value's effect may depend on its content, and other kustomizations may read it.
 func TestValuesThatMatter(t *testing.T) {
 	const base, overlay = "resources: [set.yaml]\n", "resources: [../../base]\npatches: [{path: patch.yaml}]\n"
 	args := func(value string) string {
@@ -174,7 +173,7 @@ func TestValuesThatMatter(t *testing.T) {
 	tests := map[string]struct {
 		base, overlay, patch string
 		values               [4]string
-		fromTemplate         int // how many are made from a template
+		fromTemplate         int // the number of overlays built from a template
 	}{
 		"plain":                      {base, overlay, args("--name=VALUE"), plain, 4},
 		"numbers, booleans and null": {base, overlay, args(`"VALUE"`), [4]string{"1", "true", "null", "1e3"}, 4},
@@ -230,7 +229,6 @@ func TestValuesThatMatter(t *testing.T) {
 	}
 }
 
-// The results of All share nothing: changing the objects of one cluster changes no other.
 func TestAllSharesNothing(t *testing.T) {
 	files, dirs := byHand("resources: [set.yaml]\n", "resources: [../../base]\npatches: [{path: patch.yaml}]\n",
 		"apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {replicas: NUMBER}\n", [4]string{})

@@ -1,5 +1,5 @@
-// Package build is the only way to kustomize itself: it builds rendered directories in memory, like kubectl kustomize. It uses
-// version 0.21 of sigs.k8s.io/kustomize/api, and refuses to build in a program that has another version.
+// Package build is the only package that calls kustomize. It builds rendered directories in memory, like kubectl kustomize, and requires
+// version 0.21 of sigs.k8s.io/kustomize/api. Start with Build in build.go and All in batch.go.
 package build
 
 import (
@@ -19,15 +19,12 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// oneAtATime serialises builds. kustomize keeps its OpenAPI schema in global variables, which a build writes, so concurrent
-// builds race (kubernetes-sigs/kustomize#4824, #5805). Since that state is global, the lock has to be global too.
+// oneAtATime serialises builds, because they write kustomize's global OpenAPI schema (kubernetes-sigs/kustomize#4824, #5805).
 var oneAtATime sync.Mutex //nolint:gochecknoglobals // see above
 
-// Build builds the kustomize directory dir among files, whose paths are slash-separated and relative to one root. The result is
-// what kubectl kustomize prints for the same directory, byte for byte: in its order of resources (legacy, unless the
-// kustomization has sortOptions), with its load restrictions (no file outside of a kustomization's own root), without plugins
-// and without Helm. It depends only on the files, and not on earlier builds. Nothing is fetched: a file that asks for that, by
-// HTTP or git, is an error, and no program is started.
+// Build builds the kustomize directory dir. The keys of files are slash-separated paths relative to one root. The result equals the
+// output of kubectl kustomize byte for byte, with the same resource order and load restrictions, and without plugins or Helm. It does not
+// depend on earlier builds. Remote HTTP or git resources are an error, and no program is started.
 func Build(files map[string][]byte, dir string) ([]byte, error) {
 	memory, err := inMemory(files)
 	if err != nil {
@@ -37,8 +34,7 @@ func Build(files map[string][]byte, dir string) ([]byte, error) {
 	return w.kustomize(dir)
 }
 
-// run calls kustomize. That panics on a schema that it cannot parse (kyaml/openapi, initSchema), which is bad input and so
-// becomes an error.
+// run converts panics to errors, because kustomize panics on an unparsable schema (kyaml/openapi, initSchema).
 func run(memory filesys.FileSystem, dir string) (out []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -52,9 +48,8 @@ func run(memory filesys.FileSystem, dir string) (out []byte, err error) {
 	return written(built)
 }
 
-// bringsSchema reports whether a kustomization among the files may name a schema of its own. kustomize would mix that with the
-// one in memory, and keep it for all later builds (fluxcd/pkg#1237), so it has to be reset. Other builds share the built-in
-// schema, since parsing it again takes a while.
+// bringsSchema reports whether a kustomization may set openapi. kustomize would merge that schema into the global one for all later
+// builds (fluxcd/pkg#1237), so it must be reset. Other builds reuse the built-in schema, which is slow to parse.
 func bringsSchema(files map[string][]byte) bool {
 	for name, data := range files {
 		if slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name)) && bytes.Contains(data, []byte("openapi")) {
@@ -64,8 +59,8 @@ func bringsSchema(files map[string][]byte) bool {
 	return false
 }
 
-// Objects decodes a stream of YAML documents into Kubernetes objects in the form that client-go uses: whole numbers are int64.
-// Empty documents are left out. A document without apiVersion, kind or name is an error that says which it lacks.
+// Objects decodes a YAML stream into unstructured objects, with integers as int64. It skips empty documents, and rejects those without
+// apiVersion, kind or name.
 func Objects(stream []byte) ([]map[string]any, error) {
 	reader := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(stream)))
 	var objects []map[string]any
@@ -87,7 +82,7 @@ func Objects(stream []byte) ([]map[string]any, error) {
 	}
 }
 
-// decode reads one object. It returns nil if the document is empty.
+// decode returns nil for an empty document.
 func decode(doc []byte) (map[string]any, error) {
 	data, err := yaml.YAMLToJSONStrict(doc)
 	if err != nil {
@@ -103,7 +98,7 @@ func decode(doc []byte) (map[string]any, error) {
 	return object, named(object)
 }
 
-// named checks that an object identifies itself. The error contains nothing else from the object, since it may be a Secret.
+// named requires apiVersion, kind and name. The error quotes no other field, because the object may be a Secret.
 func named(object map[string]any) error {
 	metadata, _ := object["metadata"].(map[string]any)
 	apiVersion, _ := object["apiVersion"].(string)

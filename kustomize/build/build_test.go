@@ -60,8 +60,7 @@ func onDisk(t *testing.T, files map[string][]byte) string {
 	return dir
 }
 
-// The result must be, byte for byte, what users get from their own tools. The tools come from the environment; without one, its
-// test is skipped by name.
+// Environment variables name the binaries. A subtest is skipped if its variable is unset.
 func TestEqualsWhatTheToolsPrint(t *testing.T) {
 	tools := []struct {
 		variable string
@@ -129,14 +128,13 @@ func TestClaimTemplatesCarryNoLabels(t *testing.T) {
 	}
 }
 
-// ownSchema defines StatefulSets whose containers are replaced, not merged by name.
+// ownSchema makes a StatefulSet's containers be replaced instead of merged by name.
 const ownSchema = `{"definitions": {"set": {
   "x-kubernetes-group-version-kind": [{"group": "apps", "kind": "StatefulSet", "version": "v1"}], "type": "object",
   "properties": {"spec": {"type": "object", "properties": {"template": {"type": "object", "properties": {"spec": {"type": "object",
     "properties": {"containers": {"type": "array", "items": {"type": "object"}}}}}}}}}}}}`
 
-// A kustomization may contain a schema, which kustomize keeps for the whole process: if builds ran at the same time, the lists
-// of one would be merged by the schema of another.
+// kustomize keeps a custom schema in global state, which would change how concurrent builds merge lists.
 func TestBuildsMayRunAtOnce(t *testing.T) {
 	r := rendered(t, "three")
 	want, err := build.Build(r.Files, "overlays/use1")

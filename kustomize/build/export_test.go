@@ -5,11 +5,10 @@ import (
 	"runtime/debug"
 )
 
-// CheckLinked is checkLinked.
 func CheckLinked(info *debug.BuildInfo) error { return checkLinked(info) }
 
-// FromTemplate returns how many of the directories are made from a template, and whether each of them equals the result of
-// kustomize. All itself only compares one per group.
+// FromTemplate counts the directories built from a template, and reports whether each equals kustomize's result. All compares only one
+// per group.
 func FromTemplate(files map[string][]byte, dirs []string) (n int, right bool) {
 	memory, err := inMemory(files)
 	if err != nil {

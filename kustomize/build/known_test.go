@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// The API server would silently drop a field that it does not know.
+// The API server would silently drop an unknown field.
 func TestBuiltObjectsAreKnownToKubernetes(t *testing.T) {
 	for _, name := range []string{"one", "three", "streams", "inside"} {
 		r := rendered(t, name)

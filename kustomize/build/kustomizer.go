@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"unsafe" // for go:linkname, and for values whose types cannot be named here
+	"unsafe" // for go:linkname, and for values of internal types
 
 	"sigs.k8s.io/kustomize/api/builtins" //nolint:staticcheck // deprecated for lack of a stable API; krusty sets its label with it
 	"sigs.k8s.io/kustomize/api/ifc"
@@ -20,11 +20,9 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/openapi"
 )
 
-// kustomize can only be called through package krusty, which always creates a loader that fetches URLs with
-// http.DefaultTransport and repositories with the program git. No option turns that off (kubernetes-sigs/kustomize#2715), and
-// replacing the transport or PATH would affect everything else in the program. So this file does what krusty.Kustomizer.Run
-// does, but with a loader that only has the files in memory. The functions that it needs are not exported; the linker provides
-// them all the same.
+// kustomize's public API, krusty, always creates a loader that fetches URLs with http.DefaultTransport and repositories with git. No
+// option disables that (kubernetes-sigs/kustomize#2715), and replacing the transport or PATH would affect the whole process. This file
+// therefore reimplements krusty.Kustomizer.Run with an in-memory loader, and reaches the internal functions with go:linkname.
 
 //go:linkname newPlugins sigs.k8s.io/kustomize/api/internal/plugins/loader.NewLoader
 func newPlugins(config *types.PluginConfig, factory *resmap.Factory, files filesys.FileSystem) unsafe.Pointer
@@ -46,13 +44,11 @@ func applySortOrder(k *krusty.Kustomizer, objects resmap.ResMap, target unsafe.P
 
 const (
 	kustomizeModule = "sigs.k8s.io/kustomize/api"
-	// knownKustomize is the beginning of the versions in which the functions are as declared above. The compiler does not check
-	// that; a test does.
+	// knownKustomize identifies the versions that match the declarations above. A test verifies this, because the compiler cannot.
 	knownKustomize = "v0.21."
 )
 
-// checkLinked refuses to call functions that may have other parameters: a program that imports this package may have been built
-// with another version of kustomize.
+// checkLinked rejects a binary built with another kustomize version, whose linked functions may have other signatures.
 func checkLinked(info *debug.BuildInfo) error {
 	for _, module := range info.Deps {
 		if module.Path != kustomizeModule {
@@ -69,7 +65,7 @@ func checkLinked(info *debug.BuildInfo) error {
 	return nil
 }
 
-// customized returns the objects of a directory after everything that its kustomizations do to them, like krusty.Kustomizer.Run.
+// customized is the offline equivalent of krusty.Kustomizer.Run.
 func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	if info, known := debug.ReadBuildInfo(); known {
 		if err := checkLinked(info); err != nil {
@@ -82,7 +78,7 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	}
 	deps := provider.NewDepProvider()
 	factory := resmap.NewFactory(deps.GetResourceFactory())
-	// Only plugins that are part of kustomize, and no Helm.
+	// Allow only built-in plugins, and no Helm.
 	target := newTarget(loader, deps.GetFieldValidator(), factory, newPlugins(types.DisabledPluginConfig(), factory, files))
 	if err := loadTarget(target); err != nil {
 		return nil, err
@@ -98,14 +94,14 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 		return nil, err
 	}
 	objects, err := accumulate(target)
-	if err != nil && strings.Contains(err.Error(), "--enable-helm") { // a flag of kustomize that quorate does not have
+	if err != nil && strings.Contains(err.Error(), "--enable-helm") { // a kustomize flag that quorate does not have
 		return nil, errors.New("a kustomization uses a Helm chart, but quorate does not run Helm. Render the chart with `helm " +
 			"template`, and list the output file under \"resources\" instead")
 	}
 	if err != nil {
 		return nil, err
 	}
-	// This is what kubectl passes without a --reorder flag: legacy order, unless the kustomization sets another one.
+	// Match kubectl without --reorder: legacy order, unless the kustomization sets sortOptions.
 	order := krusty.MakeKustomizer(&krusty.Options{Reorder: krusty.ReorderOptionUnspecified})
 	if err := applySortOrder(order, objects, target); err != nil {
 		return nil, err
@@ -113,7 +109,7 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	return objects, removeNotes(objects, k.BuildMetadata)
 }
 
-// removeNotes removes the annotations that kustomize adds for itself, except those that the kustomization asks for.
+// removeNotes removes kustomize's internal annotations, except those that buildMetadata requests.
 func removeNotes(objects resmap.ResMap, wanted []string) error {
 	wants := func(option string) bool { return slices.Contains(wanted, option) }
 	if wants(types.ManagedByLabelOption) {

@@ -21,7 +21,6 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// Calling the parts of kustomize one by one must give the same result as kustomize itself, if nothing is fetched.
 func TestTheSameAsKustomizeByItself(t *testing.T) {
 	trees := map[string]map[string][]byte{}
 	for _, name := range []string{"one", "streams", "inside", "perzone"} {
@@ -64,8 +63,7 @@ func TestTheSameAsKustomizeByItself(t *testing.T) {
 	}
 }
 
-// The compiler trusts the declarations in kustomizer.go for the functions that the linker inserts. This test compares them with
-// the source of these functions.
+// The compiler does not check the go:linkname declarations in kustomizer.go.
 func TestKustomizeHasTheFunctionsThatAreLinked(t *testing.T) {
 	own, err := parser.ParseFile(token.NewFileSet(), "kustomizer.go", nil, parser.ParseComments)
 	if err != nil {
@@ -90,8 +88,7 @@ func TestKustomizeHasTheFunctionsThatAreLinked(t *testing.T) {
 	}
 }
 
-// signature writes the types of a function's parameters, with its receiver first, and of its results. Types that have no name
-// in package build are pointers there.
+// signature lists the receiver, parameter and result types. kustomize's internal types become Pointer.
 func signature(f *ast.FuncDecl) string {
 	var out strings.Builder
 	for _, list := range []*ast.FieldList{f.Recv, f.Type.Params, f.Type.Results} {
@@ -112,7 +109,7 @@ func signature(f *ast.FuncDecl) string {
 	return out.String()
 }
 
-// function finds a function in the source of a package of kustomize, by its name for the linker.
+// function finds a function in kustomize's source by its linker name.
 func function(t *testing.T, pkg, name string) *ast.FuncDecl {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=Dir,GoFiles,Module", pkg).Output()
@@ -147,7 +144,6 @@ func function(t *testing.T, pkg, name string) *ast.FuncDecl {
 	return nil
 }
 
-// In a program that was built with another version of kustomize, the build fails with a message, and calls none of its functions.
 func TestAnotherKustomizeIsNotCalled(t *testing.T) {
 	const module = "sigs.k8s.io/kustomize/api"
 	for version, known := range map[string]bool{"v0.21.2": true, "v0.21.9": true, "v0.22.0": false, "v0.2.1": false} {

@@ -9,9 +9,8 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// anyNames allows any characters in the names of files in memory. kustomize's own file system in memory only accepts letters,
-// digits and a few signs (kyaml/filesys, isLegalFileNameForCreation), while the one on disk accepts whatever the disk does. It
-// only has the methods that a build calls.
+// anyNames allows any character in file names, as a disk does. kustomize's in-memory file system accepts only a few (kyaml/filesys,
+// isLegalFileNameForCreation). Only the methods that a build calls are overridden.
 type anyNames struct{ filesys.FileSystem }
 
 func (n anyNames) WriteFile(name string, data []byte) error {
@@ -34,8 +33,7 @@ var (
 	dots    = regexp.MustCompile(`\.\.+`)
 )
 
-// legalName replaces characters that are not allowed by numbers. A legal name stays as it is, so that one name may be derived
-// from another.
+// legalName hex-encodes illegal characters. It leaves legal names unchanged, so that a path derived from an escaped one stays valid.
 func legalName(name string) string {
 	if !illegal.MatchString(name) && !strings.Contains(name, "..") {
 		return name

@@ -11,16 +11,13 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// offline gives kustomize its files. It only has those in memory: kustomize's own loader, which fetches everything that looks
-// like a URL by HTTP or git, is never created. So it does not matter which field of which file names something.
-//
-// Apart from that it refuses what kustomize's loader refuses (sigs.k8s.io/kustomize/api/internal/loader, FileLoader).
+// offline serves kustomize only in-memory files. kustomize's own loader is never created, so no field of any file can trigger an HTTP or
+// git fetch. It otherwise enforces the same restrictions (sigs.k8s.io/kustomize/api/internal/loader, FileLoader).
 type offline struct {
 	files filesys.FileSystem
-	roots []filesys.ConfirmedDir // the directories being built, each named by the one before
+	roots []filesys.ConfirmedDir // the chain of including directories, outermost first
 }
 
-// newOffline returns the loader for the directory to be built.
 func newOffline(files filesys.FileSystem, dir string) (offline, error) {
 	root, err := filesys.ConfirmDir(files, dir)
 	if err != nil {
@@ -31,16 +28,16 @@ func newOffline(files filesys.FileSystem, dir string) (offline, error) {
 
 func (l offline) root() filesys.ConfirmedDir { return l.roots[len(l.roots)-1] }
 
-// Root returns the directory to which names are relative.
+// Root returns the directory that paths are relative to.
 func (l offline) Root() string { return l.root().String() }
 
-// Repo is empty: nothing comes from a repository.
+// Repo returns "", because nothing is cloned.
 func (l offline) Repo() string { return "" }
 
 // Cleanup does nothing, since nothing was written.
 func (l offline) Cleanup() error { return nil }
 
-// Load reads a file in the directory or below it.
+// Load reads a file in or below the root.
 func (l offline) Load(name string) ([]byte, error) {
 	file := name
 	if !filepath.IsAbs(file) {
@@ -60,7 +57,7 @@ func (l offline) Load(name string) ([]byte, error) {
 	return l.files.ReadFile(dir.Join(base))
 }
 
-// New returns the loader for another directory on which a kustomization of this one builds.
+// New returns the loader for an included directory.
 func (l offline) New(name string) (ifc.Loader, error) {
 	switch {
 	case name == "":
@@ -85,10 +82,9 @@ func (l offline) New(name string) (ifc.Loader, error) {
 	return offline{l.files, append(slices.Clip(l.roots), root)}, nil
 }
 
-// notHere is the error for what kustomize would have to fetch.
 func notHere(name string) error {
 	return fmt.Errorf("%q is not a local file, and remote resources are not fetched: copy it next to the file that references it", name)
 }
 
-// hidesDots reports whether a part of a path is really two elements of a list that YAML read as one, such as "base - ..".
+// hidesDots detects two list elements that YAML merged into one path segment, such as "base - ..".
 func hidesDots(part string) bool { return part != ".." && strings.Contains(part, "..") }

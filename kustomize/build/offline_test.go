@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// outside stands for everything that a build could reach: a server on loopback, and the only program git there is. asked
-// returns what was reached.
+// outside starts a loopback HTTP server and puts only a fake git on PATH. contacted returns which of them were used.
 func outside(t *testing.T) (url string, asked func() []string) {
 	t.Helper()
 	var requests atomic.Int32
@@ -44,7 +43,6 @@ const (
 	patcher = "apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: t}\ntarget: {kind: ConfigMap}\npath: URL\n"
 )
 
-// No field in any file makes a build contact anybody, whichever part of kustomize reads it.
 func TestABuildAsksNobody(t *testing.T) {
 	indented := func(text string) string {
 		return "  " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n  ") + "\n"
@@ -100,7 +98,6 @@ func TestABuildAsksNobody(t *testing.T) {
 	}
 }
 
-// A directory may have the name of a repository: the one in memory is used.
 func TestADirectoryNamedLikeARepository(t *testing.T) {
 	_, asked := outside(t)
 	out, err := build.Build(map[string][]byte{

@@ -15,22 +15,21 @@ import (
 	"sigs.k8s.io/kustomize/api/resmap"
 )
 
-// Errors of kustomize may quote its input: an object or a patch as YAML, JSON or a Go map, escaped or indented, or a list of
-// literals. Such messages end up in logs and comments. So if there may be a Secret among the files, only words that contain
-// nothing from the files are let through.
+// kustomize errors may quote objects, patches or literals in many formats, and end up in logs and comments. If the files may contain a
+// Secret, only allowlisted phrases are shown.
 
-// plain is an error in the words of this package, without contents of files.
+// plain is an error message that contains no file contents.
 type plain string
 
-// Error returns the words.
+// Error returns the message.
 func (p plain) Error() string { return string(p) }
 
 var (
-	// secretSigns match every file that may contain a Secret or a part of one, but no file that only refers to one, as
-	// secretName does. A kind may be misspelt, and escaped text or text in another encoding may be anything.
+	// secretSigns matches any file that may contain Secret data, but not mere references such as secretName. It allows for a misspelt
+	// kind, and treats escaped or differently encoded text as suspect.
 	secretSigns = regexp.MustCompile(`\bSecret\b|(?i:kind\W{1,9}sec|secretgenerator|stringdata|/data/|!!binary)|\\[xuU]|\x00`)
-	// harmless matches the words of kustomize (api and kyaml, version 0.21) and of offline that may be shown, together with the
-	// files, objects and fields that they name.
+	// harmless matches the phrases of kustomize (api and kyaml 0.21) and offlineLoader that may be shown, including the names of files,
+	// objects and fields.
 	harmless = regexp.MustCompile(strings.NewReplacer("PATH", `[\w.@+~/-]+`, "OBJECT",
 		`[\w.\[\]-]+/[\w.\[\]-]+`).Replace(strings.Join([]string{
 		`(?:accumulating (?:resources|components)|merging resources)(?: from 'PATH')?|recursed (?:accumulation of|merging from) path 'PATH'`,
@@ -55,7 +54,7 @@ var (
 	}, "|")))
 )
 
-// shown returns an error of a build in a form that anybody may read.
+// shown returns err unchanged unless the files may contain a Secret.
 func (w *builder) shown(err error) error {
 	suspects := slices.DeleteFunc(slices.Sorted(maps.Keys(w.files)), func(name string) bool { return !secretSigns.Match(w.files[name]) })
 	if _, own := errors.AsType[plain](err); own || len(suspects) == 0 {
@@ -74,7 +73,6 @@ func (w *builder) shown(err error) error {
 		withoutQuotes(message), look))
 }
 
-// withoutQuotes returns the message of kustomize without what it quotes.
 func withoutQuotes(message string) string {
 	var out []string
 	for _, words := range harmless.FindAllString(message, -1) {
@@ -88,8 +86,7 @@ func withoutQuotes(message string) string {
 	return strings.Join(out, ": ")
 }
 
-// placeOf returns the file and line of a patch or literal in a kustomization that a message quotes. It is empty if the message
-// quotes none.
+// placeOf returns the file and line of the patch or literal that a message quotes, or "".
 func (w *builder) placeOf(message string) string {
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
 		if !slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name)) {
@@ -108,7 +105,7 @@ func (w *builder) placeOf(message string) string {
 	return ""
 }
 
-// quotedLine returns the line of a text that a message quotes, or 0 if it quotes none. Messages about a component are quoted twice.
+// quotedLine returns the line of the scalar that a message quotes, or 0. Messages about a component are quoted twice.
 func quotedLine(n *yaml.Node, message string) int {
 	patch := "[patch: " + strconv.Quote(strings.TrimSpace(n.Value)) + "]"
 	again := strings.Trim(strconv.Quote(patch), `"`)
@@ -126,7 +123,7 @@ func quotedLine(n *yaml.Node, message string) int {
 	return 0
 }
 
-// written returns the objects as YAML.
+// written encodes the objects as YAML, with redacted errors.
 func written(objects resmap.ResMap) ([]byte, error) {
 	out, err := objects.AsYaml()
 	if err == nil {
@@ -134,7 +131,7 @@ func written(objects resmap.ResMap) ([]byte, error) {
 	}
 	for _, object := range objects.Resources() {
 		if _, err := object.AsYAML(); err != nil {
-			fields, _ := object.Map() // nil if a field appears twice
+			fields, _ := object.Map() // nil if a key is duplicated
 			why := withoutQuotes(err.Error())
 			if at := controlled(fields); at != nil {
 				why = strings.Join(at, ".") + " contains a control character, possibly from a wrong file encoding: retype the value"
@@ -145,7 +142,7 @@ func written(objects resmap.ResMap) ([]byte, error) {
 	return nil, plain("cannot write the result as YAML: " + withoutQuotes(err.Error()))
 }
 
-// controlled returns the path of a text with a character that JSON allows but YAML does not, or nil if there is none.
+// controlled returns the path of a string with a character that JSON allows but YAML does not, or nil.
 func controlled(value any) []string {
 	unwritable := func(r rune) bool { return r >= 0x7f && r < 0xa0 && r != 0x85 || r == 0xfffe || r == 0xffff }
 	switch v := value.(type) {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// No error of a build contains a value of a Secret, in whatever form kustomize quotes it. It still says where to look.
+// The error must still locate the problem.
 func TestErrorsHoldNoSecret(t *testing.T) {
 	t.Parallel()
 	const (
@@ -86,7 +86,6 @@ func TestErrorsHoldNoSecret(t *testing.T) {
 	}
 }
 
-// Without any Secret, the errors of kustomize are shown completely.
 func TestErrorsAreWholeWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	_, err := build.Build(map[string][]byte{

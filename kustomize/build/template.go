@@ -12,14 +12,14 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// template is a build with placeholders for its variables.
+// template is build output with placeholders for its variables.
 type template struct {
-	segments [][]byte // the text between placeholders; one more than there are placeholders
-	order    []int    // the variable between each two segments
+	segments [][]byte // the text around the placeholders
+	order    []int    // the variable between each pair of segments
 	objects  []map[string]any
 }
 
-// placeholder returns the value of a variable while a template is made: a string or number that nobody would write.
+// placeholder returns a string or number that is unlikely to occur in real manifests.
 func placeholder(variable int, number bool) string {
 	if number {
 		const first = 735_190_000
@@ -28,8 +28,7 @@ func placeholder(variable int, number bool) string {
 	return fmt.Sprintf("quorate-placeholder-%05d", variable)
 }
 
-// templateOf builds a member with placeholders. It does that beside the member in the file system, so that relative paths lead
-// to the same files.
+// templateOf builds a member with placeholders, in a sibling directory so that relative paths resolve to the same files.
 func (w *builder) templateOf(m member) (template, error) {
 	dir := w.out[m.at].Dir
 	sibling := path.Join(path.Dir(dir), ".template")
@@ -38,7 +37,7 @@ func (w *builder) templateOf(m member) (template, error) {
 	if err != nil {
 		return template{}, err
 	}
-	defer func() { _ = w.memory.RemoveAll(path.Join("/", sibling)) }() // nothing reads it any more
+	defer func() { _ = w.memory.RemoveAll(path.Join("/", sibling)) }() // no longer needed
 	variables := 0
 	for _, name := range names {
 		data := w.files[name]
@@ -58,7 +57,7 @@ func (w *builder) templateOf(m member) (template, error) {
 	return parseTemplate(text, m.signature.values)
 }
 
-// withPlaceholders returns a manifest with placeholders for its variables, numbered from the given number on.
+// withPlaceholders replaces a manifest's variables with placeholders, numbered from the given offset.
 func withPlaceholders(data []byte, variables int) ([]byte, int, error) {
 	docs, err := documents(data)
 	if err != nil {
@@ -80,7 +79,7 @@ func withPlaceholders(data []byte, variables int) ([]byte, int, error) {
 	return out.Bytes(), variables, encoder.Close()
 }
 
-// parseTemplate finds the placeholders in the result of a build. Each must be there, and be a whole value.
+// parseTemplate locates the placeholders in build output. Each must be present, as a complete value.
 func parseTemplate(text []byte, values []value) (template, error) {
 	var m template
 	found := map[int]bool{}
@@ -115,7 +114,7 @@ func parseTemplate(text []byte, values []value) (template, error) {
 	return m, err
 }
 
-// fill replaces the placeholders by values.
+// fill replaces the placeholders with values.
 func (m template) fill(values []value) ([]byte, []map[string]any) {
 	var out bytes.Buffer
 	for i, variable := range m.order {
@@ -138,13 +137,13 @@ func (m template) fill(values []value) ([]byte, []map[string]any) {
 	return out.Bytes(), objects
 }
 
-// decoded returns a number of at most nine digits in the type that objects use.
+// decoded parses a number of at most nine digits.
 func decoded(digits string) int64 {
-	n, _ := strconv.ParseInt(digits, 10, 64) // plainNumber
+	n, _ := strconv.ParseInt(digits, 10, 64) // validated by simpleNumberPattern
 	return n
 }
 
-// written returns the value as kustomize writes it: it quotes strings that YAML would read as something else.
+// written formats the value like kustomize, which quotes strings that YAML would parse as another type.
 func (v value) written() string {
 	if v.number {
 		return v.text
@@ -156,7 +155,7 @@ func (v value) written() string {
 	return strings.TrimSuffix(strings.TrimPrefix(string(text), "- "), "\n")
 }
 
-// replaceAll replaces the placeholders by the known values, in place.
+// replaceAll modifies its argument in place.
 func replaceAll(in any, known map[any]any) any {
 	switch v := in.(type) {
 	case map[string]any:

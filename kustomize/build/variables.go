@@ -15,40 +15,38 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 )
 
-// signature identifies everything in a directory except the values of its variables: two directories with the same signature
-// and the same parent are built alike. An empty key means that the directory shares its signature with no other.
+// signature identifies a directory's content except for the values of its variables. Sibling directories with the same signature build
+// alike. An empty key matches no other directory.
 type signature struct {
 	key    string
-	values []value // in the order of the files and of their text
+	values []value // in file order, then document order
 }
 
-// value is the value of one variable.
 type value struct {
 	text   string
-	number bool // a whole number; else a string
+	number bool // otherwise a string
 }
 
-// Values that kustomize writes as it read them, wherever they are: without spaces at which a line could be folded, without
-// anything to escape, and with only one way to write the number.
+// These patterns match values that kustomize always writes verbatim: no foldable spaces, nothing to escape, and canonical numbers.
 var (
 	plainText   = regexp.MustCompile(`^[!-~]+$`)
 	plainNumber = regexp.MustCompile(`^(0|[1-9][0-9]{0,7})$`)
 )
 
-// supportedFields returns the fields of a kustomization whose effect does not depend on the values of variables.
+// supportedFields returns the fields whose effect does not depend on variable values.
 func supportedFields() []string {
 	return []string{"apiVersion", "kind", "namespace", "resources", "patches", "configMapGenerator"}
 }
 
-// globalFields returns the fields with which a kustomization elsewhere among the files may read an object of an overlay, or
-// change what kustomize knows about kinds. If one of them is even mentioned, no build is shared.
+// globalFields returns the fields with which another kustomization can read an overlay's objects or change kustomize's type information.
+// Any mention of one disables shared builds.
 func globalFields() []string {
 	return []string{
 		"vars", "replacements", "openapi", "configurations", "crds", "transformers", "validators", "generators", "helm", "components",
 	}
 }
 
-// shareable reports whether the files outside of the given directories leave the variables alone.
+// shareable reports whether no kustomization outside dirs can affect the variables.
 func shareable(files map[string][]byte, dirs []string) bool {
 	for name, data := range files {
 		if !isKustomization(name) || slices.Contains(dirs, path.Dir(name)) {
@@ -65,10 +63,9 @@ func isKustomization(name string) bool {
 	return slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name))
 }
 
-// errUnsupported is the error for something whose effect is not known here.
 var errUnsupported = errors.New("not supported")
 
-// signatureOf returns the signature of the directory dir, which has the named files.
+// signatureOf returns the signature of dir, which contains the named files.
 func signatureOf(files map[string][]byte, dir string, names []string) signature {
 	var f signature
 	hash := sha256.New()
@@ -100,8 +97,7 @@ func signatureOf(files map[string][]byte, dir string, names []string) signature 
 	return f
 }
 
-// manifestsOf returns the files that kustomizations list as resources or patches, and mention nowhere else: a generator would
-// use a file as text.
+// manifestsOf returns the files that are only referenced as resources or patches. A generator would use a file as text.
 func manifestsOf(files map[string][]byte, names []string) (map[string]bool, error) {
 	manifests := map[string]bool{}
 	for _, name := range names {
@@ -129,7 +125,7 @@ func manifestsOf(files map[string][]byte, names []string) (map[string]bool, erro
 	return manifests, nil
 }
 
-// listedIn returns the names in a field of a kustomization of files that are read as objects.
+// listedIn returns the files in a kustomization field that are parsed as objects.
 func listedIn(field string, content *yaml.Node) []string {
 	var out []string
 	for _, item := range content.Content {
@@ -145,7 +141,7 @@ func listedIn(field string, content *yaml.Node) []string {
 	return out
 }
 
-// mentions counts every scalar, and names within longer ones (key=file, ./file).
+// mentions counts every scalar, and also the file names in key=file and ./file.
 func mentions(node *yaml.Node, count map[string]int) {
 	if node.Kind == yaml.ScalarNode {
 		count[node.Value]++
@@ -161,7 +157,7 @@ func mentions(node *yaml.Node, count map[string]int) {
 	}
 }
 
-// documents returns the documents of a file, except empty ones.
+// documents skips empty documents.
 func documents(data []byte) ([]*yaml.Node, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var docs []*yaml.Node
@@ -189,7 +185,6 @@ func child(mapping *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// hasPods reports whether an object is of a kind whose fields isVariable knows.
 func hasPods(doc *yaml.Node) bool {
 	if doc.Kind != yaml.MappingNode {
 		return false
@@ -198,12 +193,11 @@ func hasPods(doc *yaml.Node) bool {
 	return kind != nil && version != nil && version.Value == "apps/v1" && (kind.Value == "StatefulSet" || kind.Value == "Deployment")
 }
 
-// A path has the keys on the way to a value; "[]" stands for any element of a list.
+// item stands for any list element in a key path.
 const item = "[]"
 
-// isVariable reports whether kustomize copies the value at this path of a StatefulSet or Deployment unchanged: it is not a key
-// by which lists are merged, and the lists that contain it are replaced as a whole (Kubernetes API, x-kubernetes-list-type and
-// x-kubernetes-patch-strategy of PodSpec) or merged by another field (containers and env by name).
+// isVariable reports whether kustomize copies the value at this path of a StatefulSet or Deployment verbatim. It must not be a merge key,
+// and its enclosing lists must be atomic or merged by another field (x-kubernetes-list-type and x-kubernetes-patch-strategy of PodSpec).
 func isVariable(at []string) (number, variable bool) {
 	switch strings.Join(at, ".") {
 	case "spec.replicas":
@@ -216,13 +210,13 @@ func isVariable(at []string) (number, variable bool) {
 	return false, false
 }
 
-// reader writes down everything in a document except the values of its variables.
+// reader serialises a document without the values of its variables, which it collects.
 type reader struct {
 	out         io.Writer
-	variables   bool // the document may have variables
+	variables   bool
 	values      []value
-	nodes       []*yaml.Node // of the variables
-	unsupported bool         // something whose effect is not known here
+	nodes       []*yaml.Node // the variables' nodes
+	unsupported bool         // the document has anchors or aliases
 }
 
 func (r *reader) node(n *yaml.Node, at []string) {

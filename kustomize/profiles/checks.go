@@ -2,24 +2,24 @@ package profiles
 
 import "strings"
 
-// Checks are the rules by which built manifests are checked for settings that lose data or keep the database from starting.
+// Checks are the rules that detect manifest settings that lose data or prevent the database from starting.
 type Checks struct {
 	// Directories are the directories that must be on a PVC.
 	Directories []Directory `yaml:"directories"`
-	// WorkingDir is the working directory of the vendor's image, against which relative paths are resolved; empty: not known.
+	// WorkingDir is the working directory of the vendor's image, if known. Relative paths are resolved against it.
 	WorkingDir string `yaml:"workingDir"`
-	// DataVolume is the volume claim template that spec.storage describes in the profile's own manifests.
+	// DataVolume is the PVC template that spec.storage configures in the built-in manifests.
 	DataVolume string `yaml:"dataVolume"`
-	// DestructiveFlags are Boolean flags with which no replica may be started. UnsafeFlags may not be added, but a deployment that
-	// has them can still be restarted. Each value describes the effect, as the predicate of a sentence.
+	// DestructiveFlags are Boolean flags that no replica may start with. UnsafeFlags may not be added, but do not prevent a restart. Each
+	// value describes the effect, as the predicate of a sentence.
 	DestructiveFlags map[string]string `yaml:"destructiveFlags"`
 	UnsafeFlags      map[string]string `yaml:"unsafeFlags"`
-	// ExitsOnFlagAndVariable: the database does not start if a flag and its variable (Running.VariablePrefix) are both set.
+	// ExitsOnFlagAndVariable is true if the database exits when both a flag and its variable (Running.VariablePrefix) are set.
 	ExitsOnFlagAndVariable bool `yaml:"exitsOnFlagAndVariable"`
 	// IntegerFlags and DurationFlags take a value that Go parses as such.
 	IntegerFlags  []string `yaml:"integerFlags"`
 	DurationFlags []string `yaml:"durationFlags"`
-	// TopologyFields has the topology field that sets a flag in the profile's own manifests.
+	// TopologyFields maps flags of the built-in manifests to the topology fields that set them.
 	TopologyFields map[string]string `yaml:"topologyFields"`
 }
 
@@ -27,16 +27,16 @@ type Checks struct {
 type Directory struct {
 	// Name is the database's term for it, such as "data directory".
 	Name string `yaml:"name"`
-	// Flags set it, the usual one first. Variable does too, if its name does not follow from Running.VariablePrefix.
+	// Flags set the directory, the usual one first. Variable also sets it, if its name does not follow from Running.VariablePrefix.
 	Flags    []string `yaml:"flags"`
 	Variable string   `yaml:"variable"`
-	// Required: the directory exists even if nothing sets it. Default is its path then, in which {--flag=default} stands
-	// for the value of another flag.
+	// Required is true if the directory exists even when unset. Default is then its path, where {--flag=default} expands to another
+	// flag's value.
 	Required bool   `yaml:"required"`
 	Default  string `yaml:"default"`
-	// Additive: every occurrence adds a directory, and adding one moves no data. Otherwise the last occurrence counts.
+	// Additive is true if each occurrence adds a directory without moving data. Otherwise the last occurrence wins.
 	Additive bool `yaml:"additive"`
-	// Path is a regular expression whose groups find the paths in a value; empty: the value is the path.
+	// Path is a regular expression whose groups capture the paths in a value. If it is empty, the value is the path.
 	Path string `yaml:"path"`
 	// InMemory is a regular expression for a value that keeps the data in memory.
 	InMemory string `yaml:"inMemory"`
@@ -44,7 +44,7 @@ type Directory struct {
 	Contains []string `yaml:"contains"`
 }
 
-// VariableFor returns the name of the environment variable that stands for a flag. It is empty if the database has none.
+// VariableFor returns the environment variable that is equivalent to a flag, or "" if the database has none.
 func (r Running) VariableFor(flag string) string {
 	if r.VariablePrefix == "" {
 		return ""

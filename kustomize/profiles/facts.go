@@ -10,149 +10,148 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 )
 
-// Default is the profile of a topology that names none.
+// Default is the profile of a topology without spec.profile.
 const Default = "cockroachdb"
 
-// Facts are what other packages than the renderer need to know about a database: how it survives failures, what a topology may
-// say about it, and how to recognise it where it runs already. Each fact is only in profile.yaml.
+// Facts are the parts of profile.yaml that packages other than the renderer need: the quorum model, the supported topology fields, and
+// how to recognise a running database.
 type Facts struct {
 	Name string `yaml:"name"`
-	// Model says how the database survives failures, in the words of survive.model; none: the topology has to say it.
+	// Model is the quorum model, as in survive.model. With "none", the topology must specify it.
 	Model string `yaml:"model"`
-	// DefaultVoters has the number of voters in a group, by the failure that it should survive: node, zone, region.
+	// DefaultVoters is the number of voters per group, by the failure to tolerate: node, zone or region.
 	DefaultVoters map[string]int `yaml:"defaultVoters"`
-	// Container is the name of the database's container in the profile's own manifests.
+	// Container is the name of the database container in the built-in manifests.
 	Container string `yaml:"container"`
 	// FixedFlags are the flags in those manifests that patches may not change.
 	FixedFlags []string `yaml:"fixedFlags"`
 	// Ports has the database's ports by name.
 	Ports map[string]int `yaml:"ports"`
-	// SeedPort is the port at which the replicas know one another.
+	// SeedPort is the port in the seed list.
 	SeedPort int `yaml:"seedPort"`
 	Members  struct {
 		// ListedIn is set if each member gets the list of all members at its first start.
 		ListedIn string `yaml:"listedIn"`
 	} `yaml:"members"`
 	Upgrade struct {
-		// Finalization is set if an upgrade of the database can be taken back until it is finalized.
+		// Finalization is set if an upgrade can be rolled back until it is finalized.
 		Finalization *struct{} `yaml:"finalization"`
 	} `yaml:"upgrade"`
 	Hooks struct {
-		// Backup is set if the database can tell when its latest backup ended.
+		// Backup is set if the database reports the time of its latest backup.
 		Backup *struct{} `yaml:"backup"`
 	} `yaml:"hooks"`
-	// Certificates are those that the replicas need. It is zero if quorate knows of none.
+	// Certificates describes the replicas' certificates. It is zero if the profile has no TLS support.
 	Certificates Certificates `yaml:"certificates"`
 	Topology     Topology     `yaml:"topology"`
 	Running      Running      `yaml:"running"`
-	// BringsManifests reports whether the profile has a base of its own.
+	// BringsManifests is true if the profile has built-in manifests.
 	BringsManifests bool `yaml:"-"`
 }
 
 // Topology is what the profile allows and suggests in a topology file.
 type Topology struct {
-	// Image is an example for spec.image, with its tag. It is empty if no image is the usual one.
+	// Image is an example for spec.image, with its tag. It is empty if there is no standard image.
 	Image string `yaml:"image"`
-	// OwnBase allows spec.base instead of the profile's manifests.
+	// OwnBase allows spec.base instead of the built-in manifests.
 	OwnBase bool `yaml:"ownBase"`
-	// DataChecks: the manifests can make the replicas compare their data.
+	// DataChecks is true if the manifests can enable data corruption checks.
 	DataChecks bool `yaml:"dataChecks"`
-	// DataQuota is zero unless the database limits the size of its data, and the manifests can set that limit.
+	// DataQuota is zero unless the database has a storage quota that the manifests can set.
 	DataQuota DataQuota `yaml:"dataQuota" json:",omitzero"`
 }
 
-// DataQuota is what is known of the size at which a database stops taking writes. Sizes are Kubernetes quantities.
+// DataQuota describes the data size at which a database rejects writes. Sizes are Kubernetes quantities.
 type DataQuota struct {
-	// Flag sets it, with a number of bytes after an equals sign.
+	// Flag sets the quota, as flag=bytes.
 	Flag string `yaml:"flag"`
-	// Default is the database's own limit, and Suggested the highest one that its vendor suggests.
+	// Default is the database's default quota, and Suggested is the vendor's recommended maximum.
 	Default   string `yaml:"default"`
 	Suggested string `yaml:"suggested"`
-	// At times a volume holds that many Copies of the data, and Beside them other files of that size.
+	// At its peak, a volume holds Copies times the data, plus other files of the size Beside.
 	Copies int64  `yaml:"copies"`
 	Beside string `yaml:"beside"`
 }
 
-// Certificates are the files by which the replicas of a database and its clients recognise one another. They are all in one directory.
+// Certificates describes the TLS files of a database's replicas and clients, which share one directory.
 type Certificates struct {
-	// Directory is their directory in the database's container.
+	// Directory is the path in the database container.
 	Directory string `yaml:"directory"`
-	// Trusted is the file with the certificates of all trusted authorities.
+	// Trusted is the CA bundle file.
 	Trusted string        `yaml:"trusted"`
 	Issued  []Certificate `yaml:"issued"`
-	// Reload makes a running replica read its files again. It is empty if the replica does so by itself.
+	// Reload is the command that makes a replica reload the files. It is empty if reloading is automatic.
 	Reload []string `yaml:"reload"`
-	// IssuedBy is the command with which people issue the certificate of a replica, for messages; empty: there is none.
+	// IssuedBy is the command that users run to issue a replica's certificate, if any. It is only used in messages.
 	IssuedBy string `yaml:"issuedBy" json:"-"`
-	// Print makes the container print the file whose name follows. It is empty if its image has no program for that.
+	// Print is the command that prints the file whose path is appended. It is empty if the image has no such program.
 	Print []string `yaml:"print"`
-	// TrustedAtStart: a replica reads the trusted authorities only when it starts.
+	// TrustedAtStart is true if a replica reads the CA bundle only at startup.
 	TrustedAtStart bool `yaml:"trustedAtStart"`
-	// Optional: running replicas can move to certificates and back one at a time, because replicas can have certificates
-	// without requiring them.
+	// Optional is true if replicas can have certificates without requiring them, so that a rolling update can enable or disable TLS.
 	Optional bool `yaml:"optional"`
-	// Port is the name of the port at which a replica shows its certificate.
+	// Port is the name of the port on which a replica presents its certificate.
 	Port string `yaml:"port"`
 }
 
-// Certificate is one of the files, with its key.
+// Certificate describes one certificate and its key.
 type Certificate struct {
 	File         string `yaml:"file"` // the chain is File.crt, the key File.key
 	User         string `yaml:"user"` // the common name
 	Organization string `yaml:"organization"`
 	Server       bool   `yaml:"server"`
 	Client       bool   `yaml:"client"`
-	// Names are needed in addition to those under which the replicas are reached. {zone} stands for the deployment's zone.
+	// Names are SANs in addition to the replicas' DNS names. {zone} expands to the deployment's DNS zone.
 	Names []string `yaml:"names"`
 }
 
-// Running says how to recognise and read a database that others installed, from the command line of its container. The zero
-// value recognises nothing.
+// Running describes how to recognise and parse the container command of a database that quorate did not install. The zero value matches
+// nothing.
 type Running struct {
-	Title string `yaml:"title"` // the database's name for people
+	Title string `yaml:"title"` // the database's display name
 	// Start is a regular expression that matches the command line.
 	Start string `yaml:"start"`
-	// Insecure is the flag that turns certificates off. Certificates is the flag with their directory.
+	// Insecure is the flag that disables TLS. Certificates is the flag for the certificate directory.
 	Insecure     string `yaml:"insecure"`
 	Certificates string `yaml:"certificates"`
-	// Advertised are the flags with the name that the other replicas use, the usual one first.
+	// Advertised are the flags that set the advertised address, the usual one first.
 	Advertised []string `yaml:"advertised"`
-	// AdvertisedIn are the variables of the container that say the same if no flag does.
+	// AdvertisedIn are the environment variables that set it if no flag does.
 	AdvertisedIn []string `yaml:"advertisedIn"`
-	// Hostname: if nothing else says it, the others use the host name, which is that of the pod.
+	// Hostname is true if the advertised address defaults to the pod's host name.
 	Hostname bool `yaml:"hostname"`
 	// Listens are the flags that change a port.
 	Listens []string `yaml:"listens"`
-	// URLs is set if the replicas know one another by URLs. It has the flags with URLs, and the name of the port that each must have.
+	// URLs is set if the replicas advertise URLs. It maps each URL flag to the name of its required port.
 	URLs map[string]string `yaml:"urls" json:"-"`
-	// VariablePrefix is set if every flag can be given as a variable instead: --a-b as the prefix and A_B.
+	// VariablePrefix is set if every flag has an equivalent environment variable: --a-b becomes the prefix plus A_B.
 	VariablePrefix string `yaml:"variablePrefix" json:"-"`
-	// ClientAddress is the variable that tells the profile's client which replica to ask.
+	// ClientAddress is the environment variable that sets the client's endpoint.
 	ClientAddress string `yaml:"clientAddress" json:"-"`
-	// ConfigFile is the flag with a file that takes the place of all flags and variables.
+	// ConfigFile is the flag for a file that replaces all flags and variables.
 	ConfigFile string `yaml:"configFile" json:"-"`
 	// ChangesMembers is a regular expression that matches a script which adds or removes members.
 	ChangesMembers string `yaml:"changesMembers" json:"-"`
-	// TLS is set if every file with a certificate or a key has a flag of its own.
+	// TLS is set if each certificate and key file has its own flag.
 	TLS TLSFlags `yaml:"tls" json:"-"`
-	// Spread says how that command has to change for spec.spread.
+	// Spread describes how the command must change for spec.spread.
 	Spread Spread `yaml:"spread" json:"-"`
 	// Checks are the rules for the command line and the volumes of built manifests.
 	Checks Checks `yaml:"checks" json:"-"`
 }
 
-// Spread is how the command of a database that others installed has to change, so that it follows own/spread.yaml.
+// Spread describes how an adopted database's command must change to use the values from own/spread.yaml.
 type Spread struct {
-	// Without are the flags that it must not have, each of which takes a value. Variables are those of the container that say the same.
+	// Without are the flags to remove, each of which takes a value. Variables are the equivalent environment variables.
 	Without   []string `yaml:"without"`
 	Variables []string `yaml:"variables"`
-	// With are the arguments that it needs instead.
+	// With are the arguments to add.
 	With []string `yaml:"with"`
-	// UnlessSet are arguments that suit a wide network, and one another. They are added if the manifests set none of their flags.
+	// UnlessSet are interdependent arguments for cross-region latency. They are only added if none of their flags is set.
 	UnlessSet []string `yaml:"unlessSet"`
-	// Needs are flags that must be set, because their defaults depend on what changes.
+	// Needs are flags that must be set, because the expansion would change their defaults.
 	Needs []string `yaml:"needs"`
-	// Place is the flag with the tiers of a replica's place, such as region=a,zone=b, to which rules in the database may refer.
+	// Place is the locality flag, with tiers such as region=a,zone=b that placement rules may reference.
 	Place string `yaml:"place"`
 	// PlaceFile is the alternative flag that names a file with those tiers.
 	PlaceFile string `yaml:"placeFile"`
@@ -181,7 +180,7 @@ func Names() []string {
 	return names
 }
 
-// Of returns the facts of a built-in profile, or false if there is none of this name.
+// Of returns the facts of a built-in profile, or false if it does not exist.
 func Of(name string) (Facts, bool) {
 	i := slices.IndexFunc(all(), func(f Facts) bool { return f.Name == name })
 	if i < 0 {
@@ -190,10 +189,10 @@ func Of(name string) (Facts, bool) {
 	return all()[i], true
 }
 
-// All returns the facts of all built-in profiles, by name.
+// All returns the facts of all built-in profiles, sorted by name.
 func All() []Facts { return slices.Clone(all()) }
 
-// all reads the profiles when they are needed for the first time: most commands never need them.
+// all parses the profiles on first use, because most commands never need them.
 //
 //nolint:gochecknoglobals // what is embedded never changes
 var all = sync.OnceValue(func() []Facts {
@@ -201,7 +200,7 @@ var all = sync.OnceValue(func() []Facts {
 	for _, name := range Names() {
 		f, err := read(name)
 		if err != nil {
-			panic(fmt.Sprintf("embedded profile %s: %v", name, err)) // the tests read them all
+			panic(fmt.Sprintf("embedded profile %s: %v", name, err)) // the tests parse every profile
 		}
 		out = append(out, f)
 	}

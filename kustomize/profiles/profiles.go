@@ -26,7 +26,7 @@ var shared embed.FS
 // FS returns the tree of all built-in profiles, one directory each. It is read-only.
 func FS() fs.FS { return files }
 
-// Shared returns the named parts that templates of several profiles use: files *.tmpl, each of which defines templates. It is read-only.
+// Shared returns the read-only *.tmpl files that define the templates shared by several profiles.
 func Shared() fs.FS {
 	sub, err := fs.Sub(shared, "shared")
 	if err != nil {

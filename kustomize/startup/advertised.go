@@ -12,14 +12,14 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// Address is the address at which the replicas of a database look for another one. {pod} stands for the name of each pod.
+// Address is the address that a replica advertises to its peers. {pod} stands for the pod name.
 type Address struct {
-	Host string // in lower case, without a final dot
-	Port string // empty: the usual port
+	Host string // in lower case, without the trailing dot
+	Port string // empty for the default port
 }
 
-// Advertised returns the names under which the other replicas know each pod, according to its command or variables. There are
-// none if no profile knows the database, if it advertises the pod's address, or if only a running pod could tell.
+// Advertised returns the host names that each pod advertises, according to its command or environment. It returns none for an unknown
+// database, an IP address, or a value that is only known at run time.
 func (p Pods) Advertised() []Address {
 	for _, container := range p.Spec.Containers {
 		known := p.variablesOf(container)
@@ -35,7 +35,7 @@ func (p Pods) Advertised() []Address {
 	return nil
 }
 
-// advertised reads a command that may get the name from a variable of the container, or use its host name.
+// advertised tries the flags, then the environment, then the host name.
 func (s Start) advertised(known variables) []Address {
 	how, port, listensAt := s.Known.Running, "", ""
 	for _, flag := range how.Listens {
@@ -49,14 +49,13 @@ func (s Start) advertised(known variables) []Address {
 			value, found = known[name]
 		}
 	}
-	if !found && how.Hostname && listensAt == "" { // otherwise it advertises that address
+	if !found && how.Hostname && listensAt == "" { // otherwise it advertises the listen address
 		value = known[hostname]
 	}
 	return addresses(value, port, s.Known)
 }
 
-// setIn returns the address in the variables of a container whose command does not have it, since the image's own entry point
-// starts the database.
+// setIn handles a container whose image entrypoint starts the database.
 func setIn(container corev1.Container, known variables, facts profiles.Facts) (value string, found bool) {
 	for _, e := range container.Env {
 		if slices.Contains(facts.Running.AdvertisedIn, e.Name) {
@@ -66,7 +65,7 @@ func setIn(container corev1.Container, known variables, facts profiles.Facts) (v
 	return "", false
 }
 
-// addresses returns the addresses in a value: HOST, HOST:PORT, or a list of URLs.
+// addresses parses HOST, HOST:PORT or a list of URLs, and skips IP addresses and unresolved values.
 func addresses(value, port string, of profiles.Facts) []Address {
 	var out []Address
 	for part := range strings.SplitSeq(value, ",") {

@@ -14,12 +14,12 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Command is one command of a container as a list of words, with variables replaced by their values. A variable that only a
-// running pod knows stays as it was written, with its dollar sign.
+// Command is the argv of one command in a container, with variables expanded. A variable that is only known at run time keeps its dollar
+// sign.
 type Command []string
 
-// commandsOf returns the commands that a container runs: its command line, or the commands of a script in it. It also returns the
-// variables with those that the script sets.
+// commandsOf returns a container's command line or, if that runs a script, the script's commands. The returned variables include the
+// script's assignments.
 func commandsOf(container corev1.Container, known variables) ([]Command, variables) {
 	words := known.line(container)
 	if i := scriptAt(words); i >= 0 {
@@ -28,7 +28,7 @@ func commandsOf(container corev1.Container, known variables) ([]Command, variabl
 	return []Command{words}, known
 }
 
-// line returns the command and the arguments of a container as the kubelet passes them on.
+// line returns a container's command and args as the kubelet expands them.
 func (v variables) line(container corev1.Container) Command {
 	var words Command
 	for _, word := range slices.Concat(container.Command, container.Args) {
@@ -37,7 +37,7 @@ func (v variables) line(container corev1.Container) Command {
 	return words
 }
 
-// scriptAt returns which word is a script for a shell, or -1.
+// scriptAt returns the index of the script passed to a shell, or -1.
 func scriptAt(words Command) int {
 	for i := range words {
 		if i > 0 && scriptFollows.MatchString(words[i-1]) && isShell(words[:i]) {
@@ -47,10 +47,10 @@ func scriptAt(words Command) int {
 	return -1
 }
 
-// scriptFollows matches -c among the options of a shell, such as -ecx.
+// scriptFollows matches -c among a shell's options, such as -ecx.
 var scriptFollows = regexp.MustCompile(`^-[a-z]*c[a-z]*$`)
 
-// isShell reports whether one of the words starts a shell. The entry points of some images call it "shell".
+// isShell reports whether any word is a shell. Some image entrypoints call it "shell".
 func isShell(words Command) bool {
 	for _, word := range words {
 		switch path.Base(word) {
@@ -65,7 +65,7 @@ func isShell(words Command) bool {
 func commandsIn(script string, known variables) ([]Command, variables) {
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
-		return []Command{strings.Fields(script)}, known // this shows what it starts, but not with which names
+		return []Command{strings.Fields(script)}, known // enough to detect the database, but not its host names
 	}
 	known = known.assigned(parsed)
 	var out []Command
@@ -82,7 +82,7 @@ func commandsIn(script string, known variables) ([]Command, variables) {
 	return out, known
 }
 
-// Value returns the value of the last of the given flags, whether it follows = or is the next word.
+// Value returns the last value of any of the flags, given as flag=value or as the next word.
 func (c Command) Value(flags []string) (value string, found bool) {
 	for i, word := range c {
 		for _, flag := range flags {
@@ -96,7 +96,7 @@ func (c Command) Value(flags []string) (value string, found bool) {
 	return value, found
 }
 
-// On reports whether a flag without a value is set, and not turned off again.
+// On reports whether a Boolean flag is true. The last occurrence wins.
 func (c Command) On(flag string) bool {
 	on := false
 	for _, word := range c {
@@ -109,13 +109,13 @@ func (c Command) On(flag string) bool {
 	return on
 }
 
-// variables are the variables of a container by name. They also include the output of the commands hostname and hostname -f.
+// variables are a container's environment variables by name, plus the output of hostname and hostname -f.
 type variables map[string]string
 
-// reference matches a variable in a command line, in the syntax of Kubernetes. $$( is not a reference.
+// reference matches a Kubernetes $(VAR) reference or the escape $$.
 var reference = regexp.MustCompile(`\$\$|\$\([-._A-Za-z][-._A-Za-z0-9]*\)`)
 
-// expand replaces references like the kubelet, which leaves unknown ones as they are.
+// expand leaves unknown references unchanged, like the kubelet.
 func (v variables) expand(text string) string {
 	return reference.ReplaceAllStringFunc(text, func(found string) string {
 		if found == "$$" {
@@ -128,8 +128,8 @@ func (v variables) expand(text string) string {
 	})
 }
 
-// words returns what a shell makes of one of its words. A word that uses only a part of a variable, such as ${HOSTNAME##*-},
-// stays as it is: the variables here contain placeholders, which have no such parts.
+// words expands a word like a shell. Substring expansions such as ${HOSTNAME##*-} are left unchanged, because the values contain
+// placeholders.
 func (v variables) words(word *syntax.Word) []string {
 	plain := true
 	syntax.Walk(word, func(node syntax.Node) bool {
@@ -145,7 +145,6 @@ func (v variables) words(word *syntax.Word) []string {
 	return []string{printed(word)}
 }
 
-// printed returns a part of a script as one word.
 func printed(node syntax.Node) string {
 	var text strings.Builder
 	if err := syntax.NewPrinter().Print(&text, node); err != nil {
@@ -154,7 +153,7 @@ func printed(node syntax.Node) string {
 	return strings.Join(strings.Fields(text.String()), "_")
 }
 
-// shell returns the settings of a shell with these variables that runs no commands.
+// shell returns an expansion config that uses these variables and runs no commands.
 func (v variables) shell() *expand.Config {
 	return &expand.Config{
 		Env: expand.FuncEnviron(func(name string) string {
@@ -170,7 +169,7 @@ func (v variables) shell() *expand.Config {
 	}
 }
 
-// output returns what a command prints. An unknown command is kept as a single word.
+// output returns the output of a known command substitution, and keeps an unknown one as a single word.
 func (v variables) output(command *syntax.CmdSubst) string {
 	var text strings.Builder
 	for _, statement := range command.Stmts {
@@ -183,7 +182,7 @@ func (v variables) output(command *syntax.CmdSubst) string {
 	return whole
 }
 
-// assigned adds the variables that a script itself sets. If it sets one twice, nothing is known about it.
+// assigned adds the variables that a script sets. A variable that is set twice is treated as unknown.
 func (v variables) assigned(script *syntax.File) variables {
 	out, seen := maps.Clone(v), map[string]bool{}
 	syntax.Walk(script, func(node syntax.Node) bool {

@@ -10,15 +10,15 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// edit replaces the bytes of a script from one offset to another.
+// edit replaces a byte range of a script.
 type edit struct {
 	from, to uint
 	text     string
 }
 
-// script changes every call that starts the database, and leaves all other bytes as they are.
+// script rewrites every invocation of the database, and preserves all other bytes.
 func (c *Change) script(s Start, script string, known variables, with []string) string {
-	// The kubelet makes $ of $$, which a shell would read in another way. What stands for it here keeps the offsets.
+	// The kubelet unescapes $$ to $, but a shell would parse it as the PID. The replacement preserves the offsets.
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(strings.ReplaceAll(script, "$$", "_$")), "")
 	if err != nil {
 		c.problem("has a startup script that quorate cannot parse as a shell script: %v. Correct or simplify the script", err)
@@ -47,8 +47,7 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 	return script
 }
 
-// written returns one text for each word of a call: what a shell makes of it, if that is one word or begins with a flag that is
-// written there.
+// written returns one string per word of a call. A word is expanded if it yields a single field or starts with a literal flag.
 func (s Start) written(script string, call *syntax.CallExpr, known variables) Command {
 	out := make(Command, len(call.Args))
 	for i, word := range call.Args {
@@ -61,7 +60,7 @@ func (s Start) written(script string, call *syntax.CallExpr, known variables) Co
 	return out
 }
 
-// call returns the edits of one call, in the order of the script. New arguments go where its last word ends.
+// call returns the edits in script order. New arguments are appended after the last word.
 func (c *Change) call(s Start, script string, call *syntax.CallExpr, words Command, with []string) []edit {
 	var edits []edit
 	gone, gap := dropped(s, words), " "
@@ -89,5 +88,5 @@ func (c *Change) call(s Start, script string, call *syntax.CallExpr, words Comma
 	return edits
 }
 
-// unknownWords matches a word that begins with a variable or a command whose value is not known.
+// unknownWords matches a word that starts with an unresolved variable or command substitution.
 var unknownWords = regexp.MustCompile(`^"?\$`)

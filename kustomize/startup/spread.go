@@ -10,18 +10,18 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Change is how the database's container has to change to follow spec.spread.
+// Change is the change to the database container that spec.spread requires.
 type Change struct {
 	Container     string
-	Command, Args []string // whole; nil if they stay
-	// Removed are the names of variables that it must not have, and Added are new ones.
+	Command, Args []string // full replacements; nil if unchanged
+	// Removed and Added are the environment variables to remove and to add.
 	Removed []string
 	Added   []corev1.EnvVar
-	// Problems say why that is not enough, each with what to do first. Doubts are what only a running pod could tell.
+	// Problems block the change, each with its fix. Doubts are warnings, such as values that are only known at run time.
 	Problems, Doubts []string
 }
 
-// Spread returns that change for the container of a start.
+// Spread returns the change to the container that runs s.
 func (p Pods) Spread(s Start) Change {
 	was := p.Spec.Containers[slices.IndexFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Name == s.Container })]
 	how, known := s.Known.Running.Spread, p.variablesOf(was)
@@ -46,7 +46,7 @@ func (p Pods) Spread(s Start) Change {
 	return c
 }
 
-// variables returns those that stay. One that comes with a whole ConfigMap cannot be taken away, but can be empty.
+// variables returns the remaining variables. One from envFrom cannot be removed, so it is overridden with an empty value.
 func (c *Change) variables(s Start, env []corev1.EnvVar) []corev1.EnvVar {
 	for _, name := range s.Known.Running.Spread.Variables {
 		own := func(e corev1.EnvVar) bool { return e.Name == name }
@@ -59,7 +59,7 @@ func (c *Change) variables(s Start, env []corev1.EnvVar) []corev1.EnvVar {
 	return env
 }
 
-// textsOf returns all texts of a container in which variables are filled in.
+// textsOf returns every container field that may reference an environment variable.
 func textsOf(c corev1.Container) []string {
 	out := slices.Concat(c.Command, c.Args)
 	for _, e := range c.Env {
@@ -82,7 +82,7 @@ func (c *Change) problem(format string, args ...any) {
 	}
 }
 
-// suit adds the settings for a wide network, as variables where the database has them, and otherwise returns them.
+// suit adds the cross-region settings as environment variables if the database supports that, and otherwise returns them as arguments.
 func (c *Change) suit(s Start) []string {
 	all := s.Known.Running.Spread.UnlessSet
 	var added []corev1.EnvVar
@@ -102,7 +102,7 @@ func (c *Change) suit(s Start) []string {
 	return nil
 }
 
-// dropped returns which words of a call go: the flags that the database must not have, and their values.
+// dropped marks the flags to remove and their values.
 func dropped(s Start, words Command) []bool {
 	out := make([]bool, len(words))
 	for i, word := range spelled(s.Known, words) {
@@ -118,7 +118,7 @@ func dropped(s Start, words Command) []bool {
 	return out
 }
 
-// argv changes a command that no shell reads.
+// argv rewrites a command that does not use a shell.
 func argv(s Start, was corev1.Container, known variables, with []string) (command, args []string) {
 	gone := dropped(s, known.line(was))
 	for i, word := range slices.Concat(was.Command, was.Args) {
@@ -136,7 +136,7 @@ func argv(s Start, was corev1.Container, known variables, with []string) (comman
 	return command, append(args, with...)
 }
 
-// check reads the changed container as a plan will, and looks for what would still depend on the former names.
+// check parses the modified container as the planner will, and reports anything that still depends on the previous host names.
 func (c *Change) check(p Pods, s Start, is corev1.Container) {
 	how, known := s.Known.Running.Spread, p.variablesOf(is)
 	for _, argument := range how.With { // the overlay sets these
@@ -162,7 +162,7 @@ func (c *Change) check(p Pods, s Start, is corev1.Container) {
 	c.waits(p, is)
 }
 
-// waits finds commands that look for other replicas under their former names. A new cluster has fewer of them, or none yet.
+// waits reports commands that wait for peers by their previous host names. A new cluster has fewer of those pods, or none.
 func (c *Change) waits(p Pods, is corev1.Container) {
 	for _, container := range append(slices.Clone(p.Spec.InitContainers), is) {
 		commands, _ := commandsOf(container, p.variablesOf(container))
@@ -181,5 +181,5 @@ func (c *Change) waits(p Pods, is corev1.Container) {
 	}
 }
 
-// looksUp matches the programs with which scripts wait for a host.
+// looksUp matches the programs that scripts use to wait for a host.
 var looksUp = regexp.MustCompile(`^(curl|dig|getent|host|nc|nslookup|ping|wget)$`)

@@ -24,7 +24,7 @@ func shell(script string) map[string]any {
 
 const with = "--advertise-addr=$(QUORATE_HOST) --join=$(QUORATE_JOIN) --locality=$(QUORATE_LOCALITY)"
 
-// Flags go with their values, and every other byte of a script stays.
+// Flags are removed with their values, and all other bytes are preserved.
 func TestSpreadScripts(t *testing.T) {
 	for script, want := range map[string]string{
 		"exec cockroach start --join a,b --cache=1  --advertise-host $(hostname -f) # why": "exec cockroach start --cache=1  " +
@@ -81,7 +81,6 @@ func TestWhatCannotBeSpread(t *testing.T) {
 	assert.Assert(t, change.Problems == nil && len(change.Doubts) == 1, "%#v", change)
 }
 
-// A plan looks at every call of a script.
 func TestUnspreadInALaterCall(t *testing.T) {
 	words := shell("test -e /d && exec etcd --data-dir /d; exec etcd --data-dir /d --initial-cluster a")
 	pods, err := startup.Of(map[string]any{"spec": map[string]any{"containers": []any{container(words, nil)}}}, "db", "bank", "local")

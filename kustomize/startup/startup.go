@@ -1,5 +1,6 @@
-// Package startup reads how the containers of a StatefulSet start their database, and under which addresses the replicas then
-// know one another. It runs nothing: what only a running pod could tell stays as it is written.
+// Package startup parses how a StatefulSet's containers start their database, and which addresses the replicas advertise. It runs
+// nothing, so values that are only known at run time stay unexpanded. Start with ParsePodTemplate and PodTemplate.FindInvocation in
+// startup.go.
 package startup
 
 import (
@@ -17,18 +18,18 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// Pods are the pods of a StatefulSet in a cluster. {pod} stands for the name of each.
+// Pods describes the pods of a StatefulSet in one cluster. {pod} stands for the pod name.
 type Pods struct {
 	Spec      corev1.PodSpec
 	Service   string // the governing Service
 	Namespace string
-	Domain    string // the cluster's DNS domain, such as cluster.local
-	// Imported are the variables that containers have from ConfigMaps, by the names of both, if anybody has read them.
+	Domain    string // the cluster domain, such as cluster.local
+	// Imported optionally has the variables that come from ConfigMaps, by container and variable name.
 	Imported map[string]map[string]string
 	metadata map[string]any
 }
 
-// Of reads the pods of a StatefulSet from its spec.template. What it refuses, every API server would refuse too.
+// Of parses a StatefulSet's spec.template. It only rejects what an API server would also reject.
 func Of(template map[string]any, service, namespace, domain string) (Pods, error) {
 	p := Pods{Service: service, Namespace: namespace, Domain: domain}
 	p.metadata, _ = template["metadata"].(map[string]any)
@@ -39,23 +40,21 @@ func Of(template map[string]any, service, namespace, domain string) (Pods, error
 	return p, nil
 }
 
-// Host returns the name that the cluster's own DNS gives to each pod. A pod of another cluster has the same name there if
-// namespace, Service and domain have the same names.
+// Host returns each pod's name in cluster DNS. It is not unique across clusters with the same namespace, Service and domain.
 func (p Pods) Host() string { return "{pod}." + p.Service + "." + p.Namespace + ".svc." + p.Domain }
 
-// Start says how a container starts a database that a profile knows.
+// Start describes how a container starts a database that has a profile.
 type Start struct {
 	Container string
 	Known     profiles.Facts
-	// Command is the first of the calls that start it, of which a script may have several. Where the image's own entry point does
-	// that, it has only the arguments.
+	// Command is the first call that starts the database; a script may have several. With an image entrypoint, it has only the arguments.
 	Command   Command
 	calls     []Command
 	variables variables
 	imported  map[string]string
 }
 
-// Setting returns the value of a flag, or of the variable that stands for it.
+// Setting returns the value of a flag or of its equivalent environment variable.
 func (s Start) Setting(flag string) (value string, found bool) {
 	if value, found = s.Command.Value([]string{flag}); found {
 		return value, true
@@ -71,8 +70,8 @@ func (s Start) Setting(flag string) (value string, found bool) {
 // Calls returns every invocation of the database. A script may have several.
 func (s Start) Calls() []Command { return s.calls }
 
-// Unspread returns the flags that keep a call from following spec.spread: those that it must not have, unless they say what the
-// profile says, and those that it lacks.
+// Unspread returns the flags that conflict with spec.spread in any call: those that must be removed, and those that are missing or differ
+// from the profile's value.
 func (s Start) Unspread() []string {
 	how := s.Known.Running.Spread
 	var out []string
@@ -88,10 +87,10 @@ func (s Start) Unspread() []string {
 	return out
 }
 
-// Variable returns the value of a variable of the container; empty: it has none of that name.
+// Variable returns the value of an environment variable, or "".
 func (s Start) Variable(name string) string { return s.variables[name] }
 
-// Start finds the first container that starts a known database: by its command, or else by what it gives to its image's entry point.
+// Start finds the first container that starts a known database, by its command or else by the settings passed to its entrypoint.
 func (p Pods) Start() (Start, bool) {
 	for _, find := range []func(corev1.Container, variables) (Start, bool){startOf, entryPointOf} {
 		for _, container := range p.Spec.Containers {
@@ -124,7 +123,7 @@ func startOf(container corev1.Container, known variables) (Start, bool) {
 	return Start{}, false
 }
 
-// entryPointOf recognises a container without a command by the setting with its advertised name, if no other database has that.
+// entryPointOf recognises a container without a command by a database-specific advertised address setting.
 func entryPointOf(container corev1.Container, known variables) (Start, bool) {
 	words := known.line(container)
 	if len(container.Command) > 0 || len(words) > 0 && !strings.HasPrefix(words[0], "-") {
@@ -143,7 +142,7 @@ func entryPointOf(container corev1.Container, known variables) (Start, bool) {
 	return Start{}, false
 }
 
-// starts reports whether a command starts the database. A directory may have the name of its program.
+// starts excludes file utilities, because a directory may be named after the database's program.
 func starts(facts profiles.Facts, command Command) bool {
 	if len(command) == 0 || slices.Contains(command, "--version") || slices.Contains(command, "--help") {
 		return false
@@ -151,10 +150,10 @@ func starts(facts profiles.Facts, command Command) bool {
 	return !namesPaths.MatchString(path.Base(command[0])) && matches(facts.Running.Start, strings.Join(command, " "))
 }
 
-// namesPaths matches the programs that scripts give a path without running it.
+// namesPaths matches programs that take a path without executing it.
 var namesPaths = regexp.MustCompile(`^(\[|cat|cd|chgrp|chmod|chown|cp|df|du|echo|find|install|ln|ls|mkdir|mv|printf|rm|stat|test|touch)$`)
 
-// spelled gives a flag two dashes where it has one, as programs in Go allow.
+// spelled converts -flag to --flag, since Go programs accept both.
 func spelled(facts profiles.Facts, command Command) Command {
 	out := slices.Clone(command)
 	for i, word := range out {
@@ -178,16 +177,16 @@ func matches(expression, line string) bool {
 	return expression != "" && pattern.(*regexp.Regexp).MatchString(line)
 }
 
-// Expand replaces references to a container's variables as the kubelet does. A value that only a running pod knows becomes ${NAME}.
+// Expand expands a container's variables like the kubelet. A value that is only known at run time becomes ${NAME}.
 func (p Pods) Expand(container corev1.Container, texts ...string) []string {
 	container.Command, container.Args = nil, texts
 	return p.variablesOf(container).line(container)
 }
 
-// variablesOf returns the variables of a container as far as they are known before its pod runs, and the output of the command hostname.
+// variablesOf returns the variables that are known before the pod runs, and the output of hostname.
 func (p Pods) variablesOf(container corev1.Container) variables {
 	v := variables{}
-	if !p.Spec.HostNetwork { // with HostNetwork it is the node's name
+	if !p.Spec.HostNetwork { // with hostNetwork, the host name is the node's
 		v = variables{
 			hostname: "{pod}", "HOSTNAME": "{pod}", "$(hostname_-s)": "{pod}", "$(hostname_-f)": p.Host(), "$(hostname_--fqdn)": p.Host(),
 		}
@@ -205,10 +204,10 @@ func (p Pods) variablesOf(container corev1.Container) variables {
 	return v
 }
 
-// hostname is the key of that command's output among the variables.
+// hostname is the key of the hostname command's output in envVars.
 const hostname = "$(hostname)"
 
-// field returns a field of each pod that is known before it runs. It is empty for any other field.
+// field returns a downward API value that is known before the pod runs, or "".
 func (p Pods) field(ref *corev1.ObjectFieldSelector) string {
 	switch {
 	case ref == nil:
@@ -226,5 +225,5 @@ func (p Pods) field(ref *corev1.ObjectFieldSelector) string {
 	return ""
 }
 
-// keyOfPod matches the path of one label or annotation.
+// keyOfPod matches the field path of one label or annotation.
 var keyOfPod = regexp.MustCompile(`^metadata\.(labels|annotations)\['(.+)'\]$`)

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/kustomize/startup"
 )
 
-// container returns a container in which the variables POD and IP are the pod's name and address.
+// container sets POD, NS and IP from the downward API.
 func container(words, variables map[string]any) map[string]any {
 	field := func(name, path string) any {
 		return map[string]any{"name": name, "valueFrom": map[string]any{"fieldRef": map[string]any{"fieldPath": path}}}
@@ -23,7 +23,6 @@ func container(words, variables map[string]any) map[string]any {
 	return out
 }
 
-// What a pod advertises is read from its template, as far as that is possible before the pod runs.
 func TestAdvertised(t *testing.T) {
 	command := func(words ...any) map[string]any { return map[string]any{"command": words} }
 	script := func(text string) map[string]any { return command("/bin/sh", "-c", text) }
@@ -31,7 +30,7 @@ func TestAdvertised(t *testing.T) {
 	const full = "{pod}.db.bank.svc.cluster.local"
 	tests := map[string]struct {
 		words, variables map[string]any
-		want             string // HOST or HOST:PORT, separated by blanks
+		want             string // space-separated HOST or HOST:PORT
 	}{
 		"a flag":                       {cockroach("--advertise-host=$(POD).DB.$(NS).svc.cluster.local."), nil, full},
 		"the other flag, and its port": {cockroach("--advertise-addr", "$(POD).db:26257"), nil, "{pod}.db"},

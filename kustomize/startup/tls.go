@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Secure reports whether a database whose members know one another by URLs does so by certificates.
+// Secure reports whether the database advertises an https URL.
 func (s Start) Secure() bool {
 	if len(s.Known.Running.Advertised) == 0 {
 		return false
@@ -21,7 +21,7 @@ func (s Start) Secure() bool {
 	return strings.HasPrefix(url, "https://")
 }
 
-// Given returns the value of a flag, or of a variable if the name has no dashes. It is empty if there is none.
+// Given returns the value of a flag, or of an environment variable if the name has no leading dash, or "".
 func (s Start) Given(name string) string {
 	if !strings.HasPrefix(name, "-") {
 		return s.variables[name]
@@ -30,13 +30,13 @@ func (s Start) Given(name string) string {
 	return value
 }
 
-// Turned reports whether a flag without a value is on, or its variable.
+// Turned reports whether a Boolean flag or its environment variable is true.
 func (s Start) Turned(flag string) bool {
 	on, _ := strconv.ParseBool(s.variables[s.Known.Running.VariableFor(flag)])
 	return on || s.Command.On(flag)
 }
 
-// TLSFlags returns the flags about certificates that the command itself has.
+// TLSFlags returns the TLS flags that appear on the command line.
 func (s Start) TLSFlags() []string {
 	how := s.Known.Running.TLS
 	all := slices.Concat(how.Others, how.Callers.AnyAddress, []string{how.Callers.Cert, how.Callers.Users, how.Callers.Names})
@@ -50,8 +50,8 @@ func (s Start) TLSFlags() []string {
 	})
 }
 
-// Uncertified returns the probes and hooks of the pods that ask the database's port for clients without a certificate from the
-// directory. client is the path of the program with which commands do that.
+// Uncertified returns the probes and lifecycle hooks that contact the database's client port without a certificate from directory. client
+// is the path of the database's client program.
 func (p Pods) Uncertified(s Start, client, directory string) []string {
 	var out []string
 	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
@@ -65,7 +65,7 @@ func (p Pods) Uncertified(s Start, client, directory string) []string {
 	return out
 }
 
-// handlersOf returns what the kubelet does with a container, by the name of its field.
+// handlersOf returns a container's handlers by field name.
 func handlersOf(c corev1.Container) map[string]corev1.ProbeHandler {
 	out := map[string]corev1.ProbeHandler{}
 	for name, probe := range map[string]*corev1.Probe{
@@ -86,7 +86,7 @@ func handlersOf(c corev1.Container) map[string]corev1.ProbeHandler {
 	return out
 }
 
-// asksAt reports whether the kubelet itself sends a request to a port. It has no certificate to show, whatever the scheme.
+// asksAt reports whether a handler is an HTTP or gRPC request to a port. The kubelet never presents a client certificate.
 func asksAt(c corev1.Container, h corev1.ProbeHandler, port int) bool {
 	switch {
 	case h.GRPC != nil:

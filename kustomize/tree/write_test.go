@@ -27,7 +27,7 @@ func rendering(files map[string]string) kustomize.Rendering {
 	return r
 }
 
-// found returns every file in dir except the manifest.
+// found skips the checksum file.
 func found(t testing.TB, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -104,7 +104,7 @@ func TestWriteRefuses(t *testing.T) {
 	tests := []struct {
 		name   string
 		before func(t *testing.T, dir string)
-		force  bool // the result with Force; true: success
+		force  bool // whether Force succeeds
 	}{
 		{
 			"files of others",
@@ -147,7 +147,7 @@ func TestWriteRefuses(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-write.golden")
 }
 
-// link makes name in dir a link to a place outside, which must not be changed.
+// link links name to a path outside dir, and asserts at cleanup that the target is unchanged.
 func link(t *testing.T, dir, name string) {
 	t.Helper()
 	outside := t.TempDir()
@@ -222,8 +222,7 @@ func TestManifestIsASha256sumFile(t *testing.T) {
 	}
 }
 
-// A Write that is killed has done some of its steps: a part of the old files is replaced, the manifest has both states, and a
-// temporary file is half written. Whatever is left, and whatever is rendered next, the next Write completes it.
+// An interrupted Write leaves some files replaced, both sets of checksums, and a partial temporary file.
 func TestWriteAfterAKill(t *testing.T) {
 	names := []string{"base/a.yaml", "base/b.yaml", "overlays/x/k.yaml", "overlays/y/k.yaml"}
 	files := rapid.MapOf(rapid.SampledFrom(names), rapid.SampledFrom([]string{"1", "2", "3"}))
@@ -246,7 +245,7 @@ func TestWriteAfterAKill(t *testing.T) {
 	})
 }
 
-// killed leaves dir in the state after a Write of during over before that was killed after some of its steps.
+// killed leaves dir as if a Write of during over before had been killed after the given number of steps.
 func killed(t *testing.T, dir string, before, during map[string]string, steps int) {
 	t.Helper()
 	both := manifestLines(before) + manifestLines(during)

@@ -1,5 +1,5 @@
-// Package access knows which rights at an API server each use of quorate needs, no more and no less, and prints them as RBAC
-// objects. It derives them from the overlay that is applied.
+// Package access computes the minimal RBAC permissions for each use of quorate from the overlay that is applied, and prints them as RBAC
+// objects. Start reading at Requirements and Manifest.
 package access
 
 import (
@@ -8,87 +8,87 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Mode is a use of quorate.
+// Mode is a use of quorate that has its own set of permissions.
 type Mode string
 
-// The modes, each with all rights of the one before it, except Preflight, Probe, SQL and those of DNS.
+// The RBAC modes. Each of ReadOnly, Plan and Apply includes the previous one, and DestroyData includes Destroy.
 const (
-	ReadOnly Mode = "read-only" // status, and plan without dry runs: nothing but reading
-	Plan     Mode = "plan"      // plan with server-side dry runs, which the API server authorizes as the writes that they try
+	ReadOnly Mode = "read-only" // status, and plan without dry runs
+	Plan     Mode = "plan"      // plan with server-side dry runs, which are authorized as writes
 	Apply    Mode = "apply"     // everything that a run does
-	Drill    Mode = "drill"     // what a drill breaks and repairs again
+	Drill    Mode = "drill"     // injecting and reverting failures
 	Destroy  Mode = "destroy"   // removing a deployment from its clusters
-	// DestroyData is that, and deleting its data.
+	// DestroyData also deletes the deployment's data.
 	DestroyData Mode = "destroy-data"
-	Preflight   Mode = "preflight"  // the checks before an installation, which look at the whole cluster
-	Probe       Mode = "probe"      // those checks, and a look at the network from inside pods
+	Preflight   Mode = "preflight"  // the checks before an installation, which read the whole cluster
+	Probe       Mode = "probe"      // Preflight, plus network checks from inside pods
 	DNSServe    Mode = "dns-serve"  // dns serve outside the clusters, dns records, plan and apply
 	DNSSync     Mode = "dns-sync"   // dns sync, which needs the Lease only in its home cluster
 	DNSVerify   Mode = "dns-verify" // dns verify --from-clusters
-	DNSStub     Mode = "dns-stub"   // dns stub, which writes to the cluster's own DNS
-	SQL         Mode = "sql"        // sql: the database's client in a replica, and nothing else
-	// Volumes comes in addition to Apply or DestroyData: keeping the disks that replicas give up, and deleting them. Volumes belong to no
-	// namespace, so no other mode may write them.
+	DNSStub     Mode = "dns-stub"   // dns stub, which edits the cluster DNS configuration
+	SQL         Mode = "sql"        // sql, which only runs the database client in a replica
+	// Volumes supplements Apply or DestroyData with retaining PVs and deleting retained PVCs. PVs are cluster-scoped, so no other mode
+	// may write them.
 	Volumes Mode = "volumes"
-	// Resize comes in addition to Apply: enlarging volumes, and making StatefulSets anew around their pods.
+	// Resize supplements Apply with expanding PVCs and recreating StatefulSets without deleting their pods.
 	Resize Mode = "resize"
 )
 
-// Modes returns all modes, ordered by what they may do.
+// Modes returns all modes.
 func Modes() []Mode {
 	return []Mode{
 		ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Resize, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL,
 	}
 }
 
-// Site is the part of a deployment in one cluster.
+// Site describes the part of a deployment in one cluster.
 type Site struct {
 	Deployment string
 	Namespace  string
-	// Objects are those of the overlay. Objects without a namespace are cluster-scoped.
+	// Objects are the overlay's objects. Those without a namespace are cluster-scoped.
 	Objects []map[string]any
-	// Owned are objects of the recorded inventory that a run may have to remove, in addition to those of the overlay.
+	// Owned are the objects in the recorded inventory, which a run may have to delete.
 	Owned []regions.ObjectRef
-	// Inside: the name server for the zone runs inside the clusters. Others are the clusters except this one.
+	// Inside is true if the DNS server runs inside the clusters. Others names the other clusters.
 	Inside bool
 	Others []string
-	// Secure: the replicas' pods mount certificates. BringsCertificates: others than quorate issue them. KeepsCA: this cluster
-	// keeps the key that signs them.
+	// Secure is true if the pods mount certificates, BringsCertificates if quorate does not issue them, and KeepsCA if this cluster
+	// stores the CA's private key.
 	Secure, BringsCertificates, KeepsCA bool
-	// OwnCertificates: they spread with certificates from the user's own manifests.
+	// OwnCertificates is true if a multi-region expansion uses certificates from the user's manifests.
 	OwnCertificates bool
-	// CertificatesIssued are the files for each of which cert-manager fills a Secret.
+	// CertificatesIssued lists the certificate files for which cert-manager writes a Secret.
 	CertificatesIssued []string
-	// CertificatesHandedOn: the pods mount other Secrets, which quorate fills from those of cert-manager.
+	// CertificatesHandedOn is true if quorate copies cert-manager's Secrets into the Secrets that the pods mount.
 	CertificatesHandedOn bool
-	// Serves: a run answers for the zone from its own process, or writes the records to a primary.
+	// Serves is true if a run acts as the DNS server itself, or writes the records to a primary server.
 	Serves bool
-	// ListsMembers: runs write the list from which replicas with empty disks learn of the others.
+	// ListsMembers is true if runs write the member list ConfigMap, which replicas with empty volumes use to join.
 	ListsMembers bool
-	// Execs: the profile has commands that run in replicas.
+	// Execs is true if the profile has commands that run in replicas.
 	Execs bool
-	// AsksZoneCopy: replicas learn their zones from labels that the API server copies to pods.
+	// AsksZoneCopy is true if replicas read their zone from labels that the API server copies to pods.
 	AsksZoneCopy bool
-	// CreatesNamespace: the namespace does not exist yet.
+	// CreatesNamespace is true if the namespace does not exist yet.
 	CreatesNamespace bool
-	// Leaves: the topology's file no longer has the cluster.
+	// Leaves is true if the cluster was removed from the topology file.
 	Leaves bool
-	// Recorded: the deployment has a record here, so there is no need to look for it elsewhere.
+	// Recorded is true if the namespace has a state ConfigMap, so other namespaces need not be searched.
 	Recorded bool
 }
 
-// Need is one right and what it is for. If an Optional one is missing, quorate does without it and says so.
+// Need is a permission and its purpose. If an Optional one is missing, quorate continues without it and reports that.
 type Need struct {
 	regions.Right
 	Why      string
 	Optional bool
 }
 
-// Needs returns the rights that a mode needs in one cluster, sorted and without duplicates.
+// Needs returns the permissions that a mode needs in one cluster, sorted and without duplicates.
 func Needs(mode Mode, s Site) []Need {
 	b := &needs{site: s}
 	if add, alone := map[Mode]func(){SQL: b.client, Volumes: b.keptDisks, Resize: b.resize}[mode]; alone {
-		add() // these need to know nothing of the cluster
+		add() // these modes do not identify the cluster
 		return b.sorted()
 	}
 	b.identify()
@@ -123,7 +123,6 @@ func Needs(mode Mode, s Site) []Need {
 	return b.sorted()
 }
 
-// preflight adds what the checks of a cluster need, from outside or from inside.
 func (b *needs) preflight(mode Mode) {
 	b.state()
 	b.clusterResources()
@@ -133,7 +132,6 @@ func (b *needs) preflight(mode Mode) {
 	}
 }
 
-// names adds what the modes of DNS need.
 func (b *needs) names(mode Mode) {
 	b.state()
 	if mode == DNSStub {
@@ -150,7 +148,7 @@ func (b *needs) names(mode Mode) {
 	}
 }
 
-// Missing returns the needs whose rights are lacking, except optional ones.
+// Missing returns the non-optional requirements whose permission is denied.
 func Missing(needs []Need, lacking []regions.Right) []Need {
 	var out []Need
 	for _, n := range needs {
@@ -161,7 +159,7 @@ func Missing(needs []Need, lacking []regions.Right) []Need {
 	return out
 }
 
-// Rights returns only the rights.
+// Rights returns the permission of each requirement.
 func Rights(needs []Need) []regions.Right {
 	out := make([]regions.Right, 0, len(needs))
 	for _, n := range needs {

@@ -30,7 +30,6 @@ func site() Site {
 	}}
 }
 
-// phrases returns the needs in words.
 func phrases(needs []Need) []string {
 	var out []string
 	for _, n := range needs {
@@ -133,7 +132,7 @@ func TestNeeds(t *testing.T) {
 	}
 }
 
-// A use that only reads needs no right to write, whatever the overlay contains; and no need is listed twice.
+// It also checks that no mode lists a permission twice.
 func TestReadOnlyOnlyReads(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []Mode{ReadOnly, Preflight, DNSServe} {
@@ -151,7 +150,6 @@ func TestReadOnlyOnlyReads(t *testing.T) {
 	}
 }
 
-// The printed manifest grants exactly what is needed.
 func TestManifestGivesWhatIsNeeded(t *testing.T) {
 	t.Parallel()
 	subjects := []Subject{{Kind: "User", Name: "it's: jane"}, {Kind: "ServiceAccount", Name: "deployer", Namespace: "ci"}}
@@ -159,7 +157,7 @@ func TestManifestGivesWhatIsNeeded(t *testing.T) {
 		subject, needs := subjects[i%len(subjects)], Needs(mode, site())
 		var got []regions.Right
 		for document := range strings.SplitSeq(Manifest(mode, site(), needs, subject), "---\n") {
-			var role rbacv1.ClusterRole // of the same shape as a Role
+			var role rbacv1.ClusterRole // has the same fields as a Role
 			var binding rbacv1.ClusterRoleBinding
 			if strings.Contains(document, "RoleBinding\n") {
 				if err := yaml.UnmarshalStrict([]byte(document), &binding); err != nil {

@@ -2,7 +2,7 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// certificates adds what it takes to issue the replicas' certificates, and to see that the replicas show them.
+// certificates adds the permissions to issue the replicas' certificates and to verify that the replicas present them.
 func (b *needs) certificates() {
 	if b.site.Secure || b.site.OwnCertificates {
 		b.here("to check which certificate a replica presents", core, "pods/portforward", "", "get", "create")
@@ -36,7 +36,7 @@ func (b *needs) certificates() {
 		return
 	}
 	b.here("to manage the replicas' certificates", core, "secrets", name, "get", "create", "patch")
-	// The namespace does not exist when these rights are granted, so there can be no Role in it.
+	// The CA's namespace does not exist yet when these permissions are granted, so it cannot contain a Role.
 	ca := regions.CAName(b.site.Deployment)
 	const why = "to access the CA's private key, which is stored in a separate namespace"
 	b.add(why, false, core, "secrets", "", ca, "get")

@@ -2,7 +2,6 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// destroy adds what a run needs that removes the deployment.
 func (b *needs) destroy() {
 	b.state()
 	if b.site.Serves {
@@ -28,7 +27,7 @@ func (b *needs) destroy() {
 			made = append(made, regions.HolderObjects(b.site.Deployment, b.site.Namespace, other)...)
 		}
 		for _, object := range made {
-			p := placeOf(refOf(object)) // an earlier run may have done without this cluster
+			p := placeOf(refOf(object)) // an earlier run may have skipped this cluster
 			b.add(why, true, p.group, p.resource, p.namespace, p.name, "get", "delete")
 		}
 		for _, resource := range []string{"configmaps", "secrets"} {
@@ -37,7 +36,7 @@ func (b *needs) destroy() {
 	}
 }
 
-// destroyData adds the rights to delete the data too, and to see whether the namespaces are empty.
+// destroyData also adds the permissions to delete the data, and to check whether the namespaces are empty.
 func (b *needs) destroyData() {
 	b.destroy()
 	b.here("to delete the data volumes", core, "persistentvolumeclaims", "", "get", "delete")
@@ -56,7 +55,7 @@ func (b *needs) destroyData() {
 	}
 }
 
-// forgotten adds the rights to delete what a destroy keeps so that the database can come back, except its disks and its authority.
+// forgotten adds the permissions to delete what a plain destroy keeps for a reinstallation, except the PVCs and the CA.
 func (b *needs) forgotten() {
 	record, certificates := regions.RecordName(b.site.Deployment), regions.CertificatesName(b.site.Deployment)
 	b.here("to delete the state ConfigMap", core, "configmaps", record, "delete")

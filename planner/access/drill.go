@@ -2,8 +2,8 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// drill adds what a drill needs: it applies nothing, but creates objects that keep pods away and end by themselves
-// (regions/kube/faults.go).
+// drill adds the permissions for a drill, which does not apply the overlay but creates self-expiring objects that block or isolate pods
+// (regions/kube/drill_faults.go).
 func (b *needs) drill() {
 	b.state()
 	b.volumes()

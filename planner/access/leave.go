@@ -2,8 +2,8 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// leave adds what a run needs in a cluster that it takes out. The modes Apply and DestroyData together have these rights, if they were
-// printed while the topology still had the cluster.
+// leave adds the permissions that a run needs in a cluster that it removes. Apply and DestroyData together grant them, if their manifests
+// were generated while the topology still listed the cluster.
 func (b *needs) leave() {
 	b.destroy()
 	b.lock()

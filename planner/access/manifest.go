@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Subject is who gets the rights.
+// Subject is the identity that the permissions are granted to.
 type Subject struct {
 	Kind string // User, Group or ServiceAccount
 	Name string
@@ -16,8 +16,8 @@ type Subject struct {
 	Namespace string
 }
 
-// Manifest prints the needs of one cluster as YAML: a Role and a RoleBinding for each namespace, and a ClusterRole and a
-// ClusterRoleBinding for what is in no namespace. Every rule says what it is for. The same needs give the same bytes.
+// Manifest renders the requirements of one cluster as YAML: a Role and RoleBinding per namespace, and a ClusterRole and
+// ClusterRoleBinding for cluster-wide permissions. Each rule has a comment with its purpose. The output is deterministic.
 func Manifest(mode Mode, s Site, needs []Need, subject Subject) string {
 	byNamespace := map[string][]Need{}
 	for _, n := range needs {
@@ -35,7 +35,7 @@ func Manifest(mode Mode, s Site, needs []Need, subject Subject) string {
 	return strings.Join(documents, "---\n")
 }
 
-// writer writes the objects of one namespace; "" stands for cluster-scoped objects.
+// writer renders the RBAC objects of one namespace, or the cluster-scoped ones if namespace is empty.
 type writer struct {
 	mode                        Mode
 	name, namespace, deployment string
@@ -44,7 +44,6 @@ type writer struct {
 
 func (w *writer) line(format string, args ...any) { fmt.Fprintf(&w.text, format+"\n", args...) }
 
-// kind returns the name of a kind, with Cluster before it if the object has no namespace.
 func (w *writer) kind(of string) string {
 	if w.namespace == "" {
 		return "Cluster" + of
@@ -88,13 +87,12 @@ func (w *writer) binding(s Subject) string {
 	return w.text.String()
 }
 
-// rule is one PolicyRule.
 type rule struct {
 	group, resource, verbs, why string
 	names                       []string // sorted; empty: any
 }
 
-// rulesOf combines the verbs for an object, and then the objects with the same verbs. needs must be sorted.
+// rulesOf merges the verbs for each object, and then the objects with the same verbs. The input must be sorted.
 func rulesOf(needs []Need) []rule {
 	type object struct{ group, resource, name string }
 	verbs, whys := map[object][]string{}, map[object][]string{}

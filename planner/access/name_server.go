@@ -2,8 +2,8 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// secret adds optional rights to read Secrets: the credentials of the name server and the certificates of the replicas, since a
-// plan may have to issue new ones. With certificates of the user's own, a plan lists CronJobs instead.
+// secret adds optional permissions to read the DNS server credentials and the replicas' certificates, which a plan may have to reissue.
+// With certificates from the user's manifests, it adds listing CronJobs.
 func (b *needs) secret() {
 	if b.site.Secure {
 		b.add("to check that the certificates that the pods mount match the ones that quorate recorded", true, core, "secrets",
@@ -19,8 +19,8 @@ func (b *needs) secret() {
 	}
 }
 
-// accounts adds what is created beside the overlay when a cluster gets its first token. The other rights of these accounts are
-// also granted by the overlay's own Role.
+// accounts adds the permissions to create the per-cluster ServiceAccounts, which are not in the overlay. The permissions that these
+// accounts hold are already covered by the overlay's Role.
 func (b *needs) accounts() {
 	const why = "to create one ServiceAccount for each remote cluster's DNS server, so that credentials can be revoked per cluster; " +
 		"without this permission the DNS servers share one ServiceAccount"

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Reading needs no Secret, and an apply or a removal can do without accounts for single clusters.
+// Read-only modes need no Secrets, and the permissions for per-cluster ServiceAccounts are optional.
 func TestRightsOfANameServerInside(t *testing.T) {
 	t.Parallel()
 	s := site()

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The API groups that are used by name.
+// API groups.
 const (
 	core         = ""
 	apps         = "apps"
@@ -19,13 +19,13 @@ const (
 	rbac         = "rbac.authorization.k8s.io"
 )
 
-// What regions/kube/facts.go reads in every cluster.
+// Objects that regions/kube/observed_cluster_info.go reads in every cluster.
 const (
 	systemNamespace = "kube-system"
 	sandboxMark     = "quorate-sandbox"
 )
 
-// needs collects the needs of a site.
+// needs collects the requirements of one cluster.
 type needs struct {
 	site Site
 	list []Need
@@ -38,12 +38,11 @@ func (b *needs) add(why string, optional bool, group, resource, namespace, name 
 	}
 }
 
-// here adds a need in the deployment's namespace.
+// here adds required permissions in the deployment's namespace.
 func (b *needs) here(why, group, resource, name string, verbs ...string) {
 	b.add(why, false, group, resource, b.site.Namespace, name, verbs...)
 }
 
-// identify adds what it takes to tell which cluster this is, and what it is like.
 func (b *needs) identify() {
 	b.add("to read the cluster's UID and detect a wrong context", false, core, "namespaces", "", systemNamespace, "get")
 	b.add("to check whether the cluster is a sandbox", true, core, "configmaps", "", sandboxMark, "get")
@@ -52,7 +51,7 @@ func (b *needs) identify() {
 	b.here("to check whether the namespace exists", core, "namespaces", b.site.Namespace, "get")
 }
 
-// state adds what it takes to see the deployment's state here (regions/kube/observe.go).
+// state adds the permissions to observe the deployment (regions/kube/observed_state.go).
 func (b *needs) state() {
 	record := regions.RecordName(b.site.Deployment)
 	b.add("to search all namespaces for the state ConfigMaps of conflicting quorate installations; required only for the first "+
@@ -83,19 +82,18 @@ func (b *needs) state() {
 	}
 }
 
-// volumes adds what it takes to see from which nodes a replica's disk can be reached (regions/kube/place.go).
+// volumes adds the permission to find the nodes that can mount a replica's PV (regions/kube/pod_scheduling.go).
 func (b *needs) volumes() {
 	b.add("to find the nodes that can mount a replica's PV when the replica's node is unschedulable; without this permission quorate "+
 		"assumes that every node in the same availability zone can mount the PV", true,
 		core, "persistentvolumes", "", "", "get")
 }
 
-// slices adds the addresses behind the names, for a process that serves these.
 func (b *needs) slices() {
 	b.here("to watch the pod IP addresses for the DNS records", discovery, "endpointslices", "", "list", "watch")
 }
 
-// clusterDNS adds the configuration of the cluster's own DNS (regions/kube/configmap.go).
+// clusterDNS adds the permissions to edit the cluster DNS configuration (regions/kube/dns_configmap.go).
 func (b *needs) clusterDNS() {
 	why := "to write the stub domain entry into the cluster DNS configuration"
 	for _, name := range []string{"coredns", "coredns-custom", "kube-dns"} {
@@ -113,24 +111,21 @@ func (b *needs) clusterDNS() {
 		"kube-dns", "get")
 }
 
-// nodeCaches returns the possible names of the ConfigMap of NodeLocal DNSCache.
 func nodeCaches() []string { return []string{"node-local-dns", "nodelocaldns"} }
 
-// whichDNS adds what it takes to see which DNS answers the cluster's pods.
 func (b *needs) whichDNS() {
 	for _, name := range append([]string{"coredns", "coredns-custom", "kube-dns"}, nodeCaches()...) {
 		b.add("to detect which cluster DNS the pods use", true, core, "configmaps", systemNamespace, name, "get")
 	}
 }
 
-// election adds the Lease that decides which of several writers of the zones leads.
 func (b *needs) election() {
 	const why = "for leader election among `quorate dns sync` processes (only in the cluster named by --lease-cluster)"
 	b.here(why+" (RBAC cannot restrict create by name)", coordination, "leases", "", "create")
 	b.here(why, coordination, "leases", regions.WriterName(b.site.Deployment), "get", "update")
 }
 
-// look adds what it takes to ask for names from inside replicas, and to ask the name servers inside the clusters.
+// look adds the permissions to resolve names inside replicas, and to query the in-cluster DNS servers.
 func (b *needs) look() {
 	b.here("to run DNS lookups inside a replica (WebSocket needs \"get\" and SPDY needs \"create\"; Kubernetes 1.35 and later require "+
 		"both)", core, "pods/exec", "",
@@ -140,7 +135,7 @@ func (b *needs) look() {
 	}
 }
 
-// clusterResources adds what it takes to see what the cluster offers (regions/kube/resources.go).
+// clusterResources adds the permissions to read the cluster's capacity and limits (regions/kube/cluster_resources.go).
 func (b *needs) clusterResources() {
 	b.add("to check the StorageClasses", true, "storage.k8s.io", "storageclasses", "", "", "list")
 	b.add("to calculate the free capacity of the nodes", true, core, "pods", "", "", "list")
@@ -155,7 +150,7 @@ func (b *needs) clusterResources() {
 		"cluster-autoscaler-status", "get")
 }
 
-// probe adds a short-lived pod that checks the network, and commands in it or in a replica (regions/kube/probe.go).
+// probe adds the permissions to run network checks in a short-lived pod or a replica (regions/kube/network_probe.go).
 func (b *needs) probe() {
 	b.here("to create and delete the network check Job", batch, "jobs", "", "create", "delete")
 	b.here("to run the network check inside a pod (WebSocket needs \"get\" and SPDY needs \"create\"; Kubernetes 1.35 and later require "+
@@ -172,8 +167,8 @@ func (b *needs) read() {
 	b.objects(func(place) []string { return []string{"get"} })
 }
 
-// write adds the server-side apply of the overlay's objects. A PATCH that creates an object is authorized a second time, as a
-// create with the object's name.
+// write adds the permissions for server-side apply. A PATCH that creates an object is authorized a second time, as a create with the
+// object's name.
 func (b *needs) write(removes bool) {
 	shows := "the namespace admits the pods"
 	if b.site.AsksZoneCopy {
@@ -204,7 +199,6 @@ func (b *needs) write(removes bool) {
 	}
 }
 
-// objects adds verbs for each object of the overlay.
 func (b *needs) objects(verbs func(place) []string) {
 	for _, o := range b.site.Objects {
 		p := placeOf(refOf(o))
@@ -212,9 +206,8 @@ func (b *needs) objects(verbs func(place) []string) {
 	}
 }
 
-// granted adds the rights that a Role of the overlay grants: to create a Role, one must have these rights oneself
-// (kubernetes.io, "Privilege escalation prevention"). For a dry run of the name server's Roles these would include tokens and a
-// Secret that nobody who only plans should have, so the plan does without these.
+// granted adds the permissions that a Role in the overlay grants, because creating a Role requires holding them (kubernetes.io,
+// "Privilege escalation prevention"). For dry runs it omits Secrets and ServiceAccount tokens, which plan-only users should not have.
 func (b *needs) granted(object map[string]any, makes bool) {
 	ref := refOf(object)
 	if !strings.HasPrefix(ref.APIVersion, rbac+"/") || ref.Kind != "Role" && ref.Kind != "ClusterRole" {
@@ -255,12 +248,11 @@ func texts(list any) []string {
 	return out
 }
 
-// kept reports whether a run never deletes objects of this kind.
 func kept(kind string) bool {
 	return slices.Contains([]string{"StatefulSet", "Namespace", "PersistentVolumeClaim", "PersistentVolume"}, kind)
 }
 
-// sorted returns each right once, with its first reason. A right that is needed anywhere is not optional.
+// sorted returns each permission once, with its first reason. A permission is optional only if all its uses are.
 func (b *needs) sorted() []Need {
 	slices.SortStableFunc(b.list, func(x, y Need) int { return x.Compare(y.Right) })
 	var out []Need

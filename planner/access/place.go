@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// place says where an object is in the API.
+// place identifies an object in the terms that RBAC uses.
 type place struct{ kind, group, resource, namespace, name string }
 
-// placeOf guesses the resource of a kind by the naming rules of Kubernetes, since there may be no cluster to ask.
+// placeOf derives the resource from the kind by Kubernetes naming conventions, because API discovery may be unavailable.
 func placeOf(ref regions.ObjectRef) place {
 	kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
 	resource, _ := meta.UnsafeGuessKindToResource(kind)

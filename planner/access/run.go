@@ -2,7 +2,7 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// run adds what a run does beside applying objects.
+// run adds what an apply needs besides writing the overlay's objects.
 func (b *needs) run() {
 	b.lock()
 	b.here("to create the deployment lock (RBAC cannot restrict create by name)", coordination, "leases", "", "create")
@@ -19,7 +19,7 @@ func (b *needs) run() {
 	}
 }
 
-// lock adds what every run does that changes an installed deployment and keeps some of its replicas up.
+// lock adds the permissions of a run that changes an installed deployment while some replicas stay up.
 func (b *needs) lock() {
 	b.follow()
 	why := "to block pod evictions in this cluster while a replica in another cluster is updated"
@@ -35,7 +35,7 @@ func (b *needs) lock() {
 	}
 }
 
-// follow adds what every run does, whatever it changes.
+// follow adds the permissions that every run needs.
 func (b *needs) follow() {
 	record := regions.RecordName(b.site.Deployment)
 	for _, r := range [][2]string{{apps, "statefulsets"}, {apps, "controllerrevisions"}, {core, "pods"}, {core, "persistentvolumeclaims"}} {
@@ -45,7 +45,6 @@ func (b *needs) follow() {
 	b.here("to update the state ConfigMap", core, "configmaps", record, "update")
 }
 
-// client adds what it takes to work with the database by hand.
 func (b *needs) client() {
 	b.here("to run the database client inside a replica (WebSocket needs \"get\" and SPDY needs \"create\"; Kubernetes 1.35 and later "+
 		"require both)", core,
@@ -53,7 +52,7 @@ func (b *needs) client() {
 	b.add("to choose a ready replica; without this permission the first replica is used", true, core, "pods", b.site.Namespace, "", "get")
 }
 
-// memberList adds a right on the list of members, if there is one. Whoever may create the record may create it too.
+// memberList adds a verb on the member list ConfigMap, if there is one. The permission to create the state ConfigMap covers its creation.
 func (b *needs) memberList(verb string) {
 	if b.site.ListsMembers {
 		b.here("to access the ConfigMap with the member list, which a replica with an empty volume uses to join the database", core,

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keptDisks adds what it takes to keep disks under other names, and to delete them (regions/kube/kept.go).
+// keptDisks adds the permissions to rebind PVs to retained PVCs, and to delete those PVCs (regions/kube/pvc_retain.go).
 func (b *needs) keptDisks() {
 	b.here("to move a removed or replaced replica's PV to a retained PVC, and to delete retained PVCs", core, "persistentvolumeclaims", "",
 		"get", "create", "delete")
@@ -16,14 +16,14 @@ func (b *needs) keptDisks() {
 	b.listVolumes()
 }
 
-// listVolumes adds the optional search for retained PVs (regions/kube/kept_find.go).
+// listVolumes adds the optional search for retained PVs (regions/kube/pvc_retain_find.go).
 func (b *needs) listVolumes() {
 	b.add("to find retained PVs that have no PVC; without this permission only PVs listed in the state ConfigMap are found", true, core,
 		"persistentvolumes", "", "", "list")
 }
 
-// resize adds what it takes to enlarge volumes, and to give a StatefulSet other volume templates (regions/kube/resize.go). Mode Apply has
-// the rights to create the StatefulSet again, and to delete a pod.
+// resize adds the permissions to expand PVCs and to change volumeClaimTemplates (regions/kube/pvc_expand.go). Mode Apply already allows
+// recreating the StatefulSet and deleting pods.
 func (b *needs) resize() {
 	b.here("to expand a PVC, and to test the expansion with a dry run", core, "persistentvolumeclaims", "", "patch")
 	b.here("to check that the expanded PVCs fit the ResourceQuota", core, "resourcequotas", "", "list")
@@ -38,21 +38,22 @@ func (b *needs) resize() {
 	}
 }
 
-// ForDisks returns what a plan needs of mode Volumes in one cluster: nothing, the rights to delete claims, or all if it changes volumes.
+// ForDisks returns the subset of mode Volumes that a plan needs in one cluster: nothing, the permissions to delete PVCs, or everything if
+// it modifies PVs.
 func ForDisks(s Site, claims, volumes bool) []Need {
 	return slices.DeleteFunc(Needs(Volumes, s), func(n Need) bool {
 		return !volumes && (!claims || n.Namespace == "" || n.Verb == "create" || n.Optional)
 	})
 }
 
-// Locking returns the right without which no run begins.
+// Locking returns the permission to update the deployment lock, which every run needs.
 func Locking(s Site) regions.Right {
 	lock := regions.RecordName(s.Deployment)
 	return regions.Right{Verb: "update", Group: coordination, Resource: "leases", Namespace: s.Namespace, Name: lock}
 }
 
-// DeniesVolumes reports whether credentials that lack these rights would run a plan without being able to keep disks. Those that can
-// run no plan at all only make plans for others, whose rights are not known.
+// DeniesVolumes reports whether credentials can run a plan but cannot retain volumes. It is false for credentials that cannot run a plan,
+// because their plans are applied by someone whose permissions are unknown.
 func DeniesVolumes(s Site, lacking []regions.Right) bool {
 	return !slices.Contains(lacking, Locking(s)) && len(Missing(Needs(Volumes, s), lacking)) > 0
 }

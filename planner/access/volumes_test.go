@@ -23,7 +23,7 @@ func TestOnlyOneModeWritesVolumes(t *testing.T) {
 	assert.DeepEqual(t, ForDisks(site(), true, true), Needs(Volumes, site()))
 }
 
-// Whoever may only plan does so for somebody else, and is not refused for rights of their own.
+// Plan-only users plan for someone else, so their own missing permissions cause no refusal.
 func TestDeniesVolumes(t *testing.T) {
 	t.Parallel()
 	assert.Assert(t, !DeniesVolumes(site(), nil))
@@ -51,7 +51,7 @@ func TestRightsOnTheListOfMembers(t *testing.T) {
 	}
 }
 
-// Mode resize alone patches claims. It deletes the overlay's StatefulSets and no other, which mode apply may not.
+// Only mode resize patches PVCs. Unlike mode apply it may delete StatefulSets, but only those of the overlay.
 func TestRightsToResize(t *testing.T) {
 	t.Parallel()
 	for _, mode := range Modes() {

@@ -1,10 +1,9 @@
-// Package clock decides how time passes for a run, and how goroutines wait for one another: by the machine's clock, or
-// by a virtual one.
+// Package clock provides the time, timers and goroutine synchronisation of a run, from either the system clock or a virtual one. Start
+// reading at Clock; scheduler.go implements the virtual clock.
 //
-// Under a virtual clock one goroutine runs at a time, in an order that follows from the code alone. When all of them
-// wait, time moves on to the next thing that happens. So hours pass in milliseconds, and the same run gives the same
-// events each time. For this to work, code that runs under the clock must start goroutines, wait and set deadlines
-// through the clock alone.
+// A virtual clock runs one goroutine at a time in a deterministic order, and advances to the next event when all are blocked. Hours pass
+// in milliseconds, and runs are reproducible. Code under a virtual clock must start goroutines, wait and set deadlines only through the
+// clock.
 package clock
 
 import (
@@ -13,18 +12,18 @@ import (
 	"time"
 )
 
-// Forever makes a wait last as long as it takes.
+// Forever is the duration of a wait without a timeout.
 const Forever time.Duration = math.MaxInt64
 
-// Clock tells the time and lets it pass. A nil Clock is the machine's own.
+// Clock is a source of time and timers. A nil Clock is the system clock.
 type Clock struct{ virtual *scheduler }
 
-// NewVirtual returns a clock that stands still at a moment until Run lets it go on.
+// NewVirtual returns a virtual clock set to start. Its time advances only within Run.
 func NewVirtual(start time.Time) *Clock { return &Clock{&scheduler{now: start}} }
 
 func (c *Clock) isVirtual() bool { return c != nil && c.virtual != nil }
 
-// Now returns the time.
+// Now returns the current time.
 func (c *Clock) Now() time.Time {
 	if c.isVirtual() {
 		return c.virtual.now
@@ -32,11 +31,10 @@ func (c *Clock) Now() time.Time {
 	return time.Now()
 }
 
-// Since returns how long ago something was.
+// Since returns the time elapsed since t.
 func (c *Clock) Since(t time.Time) time.Duration { return c.Now().Sub(t) }
 
-// Run runs f. It returns when f has ended, and everything that f began has ended too or waits for something that only
-// time would bring. It is for virtual clocks; by the machine's clock it just calls f.
+// Run calls f. With a virtual clock it then waits until every goroutine that f started has exited or is blocked.
 func (c *Clock) Run(f func()) {
 	f()
 	if c.isVirtual() {
@@ -53,7 +51,7 @@ func (c *Clock) Go(f func()) {
 	go f()
 }
 
-// After runs f when d has passed. Under a virtual clock f must not wait.
+// After calls f after d. With a virtual clock, f must not block.
 func (c *Clock) After(d time.Duration, f func()) {
 	if c.isVirtual() {
 		c.virtual.after(d, f)
@@ -62,9 +60,8 @@ func (c *Clock) After(d time.Duration, f func()) {
 	time.AfterFunc(d, f)
 }
 
-// Wait returns when signal is closed, when d has passed, or when ctx has ended, whichever comes first. It returns false
-// if ctx has ended. A nil signal never comes. Signals must be closed, not sent: Wait may take a value that is sent, or
-// leave it.
+// Wait blocks until signal is closed, d has elapsed or ctx is done. It returns false if ctx is done. A nil signal never fires. Signal by
+// closing the channel: a value that is sent may or may not be consumed.
 func (c *Clock) Wait(ctx context.Context, signal <-chan struct{}, d time.Duration) bool {
 	if c.isVirtual() {
 		c.virtual.wait(ctx, signal, d)
@@ -80,8 +77,8 @@ func (c *Clock) Wait(ctx context.Context, signal <-chan struct{}, d time.Duratio
 	return ctx.Err() == nil
 }
 
-// Receive takes the next value of a channel; it returns false when the channel is closed. Under a virtual clock the
-// channel must have room for a value, since its sender does not wait for the receiver.
+// Receive receives the next value from a channel, and returns false if it is closed. With a virtual clock the channel must be buffered,
+// because the sender cannot block on the receiver.
 func Receive[T any](c *Clock, from <-chan T) (T, bool) {
 	if !c.isVirtual() {
 		value, ok := <-from

@@ -12,8 +12,7 @@ import (
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// everyClock runs a test by the machine's clock, in a bubble where waiting takes no time, and by a virtual one: both
-// must give the same result.
+// everyClock runs a test with the system clock, in a synctest bubble, and with a virtual clock.
 func everyClock(t *testing.T, test func(t *testing.T, c *Clock)) {
 	t.Run("machine", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { test(t, nil) })
@@ -111,7 +110,6 @@ func TestReceive(t *testing.T) {
 	})
 }
 
-// The order of what happens at one moment follows from the code, not from the machine.
 func TestVirtualOrderIsFixed(t *testing.T) {
 	order := func() string {
 		var said []string

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// WithTimeout is context.WithTimeout by this clock.
+// WithTimeout is like context.WithTimeout, but uses this clock.
 func (c *Clock) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	if !c.isVirtual() {
 		return context.WithTimeout(ctx, d)
@@ -18,16 +18,16 @@ func (c *Clock) WithTimeout(ctx context.Context, d time.Duration) (context.Conte
 	}
 }
 
-// deadline is a context that ends by a virtual clock.
+// deadline is a context whose deadline is in virtual time.
 type deadline struct {
 	context.Context
 	at time.Time
 }
 
-// Deadline returns the deadline by the virtual clock.
+// Deadline returns the deadline in virtual time.
 func (d *deadline) Deadline() (time.Time, bool) { return d.at, true }
 
-// Err returns DeadlineExceeded if the deadline has passed, and Canceled if somebody ended the context.
+// Err returns DeadlineExceeded if the deadline has passed, and Canceled if the context was cancelled.
 func (d *deadline) Err() error {
 	err := d.Context.Err()
 	if err != nil && context.Cause(d.Context) == context.DeadlineExceeded { //nolint:errorlint // the cause is this very value

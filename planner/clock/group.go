@@ -7,15 +7,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Group is a set of goroutines that are waited for together, like an errgroup.
+// Group is like errgroup.Group, but also works with a virtual clock.
 type Group struct {
 	clock *Clock
-	group *errgroup.Group // by the machine's clock
-	// Under a virtual clock:
+	group *errgroup.Group // used with the system clock
+	// The remaining fields are used with a virtual clock.
 	running int
 	failed  error
 	cancel  context.CancelCauseFunc
-	ended   chan struct{} // closed when the last of them has ended
+	ended   chan struct{} // closed when the last goroutine exits
 }
 
 // Group returns an empty group.
@@ -23,7 +23,7 @@ func (c *Clock) Group() *Group {
 	return &Group{clock: c, group: &errgroup.Group{}, cancel: func(error) {}}
 }
 
-// GroupWithContext returns an empty group, and a context that ends with the group's first error.
+// GroupWithContext returns an empty group, and a context that is cancelled on the group's first error.
 func (c *Clock) GroupWithContext(ctx context.Context) (*Group, context.Context) {
 	if !c.isVirtual() {
 		group, ctx := errgroup.WithContext(ctx)
@@ -58,7 +58,7 @@ func (g *Group) Go(f func() error) {
 	})
 }
 
-// Wait waits until all have ended, and returns the first error.
+// Wait blocks until all goroutines have exited, and returns the first error.
 func (g *Group) Wait() error {
 	if !g.clock.isVirtual() {
 		return g.group.Wait()

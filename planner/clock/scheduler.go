@@ -8,30 +8,29 @@ import (
 	"time"
 )
 
-// scheduler lets one goroutine run at a time: the one that runs has the turn, and passes it on when it waits or ends.
-// So nothing here needs a lock, and nothing depends on the machine.
+// scheduler runs one goroutine at a time, and switches when that goroutine blocks or exits. It is therefore deterministic and needs no
+// locks.
 type scheduler struct {
 	now    time.Time
-	waits  []*waiter // in the order in which they began to wait
-	turns  []*waiter // need not wait any more, and get the turn one after another
+	waits  []*waiter // in the order in which they blocked
+	turns  []*waiter // resumed in order
 	timers timers
-	number int // of timers so far: those of the same moment fire in the order in which they were set
-	// settling gets the turn when nothing can go on before time moves on.
+	number int // orders timers that fire at the same time
+	// settling is signalled when no goroutine can run until time advances.
 	settling chan struct{}
-	// idle are goroutines whose work is done. They are used again for the next work, since their stacks have grown
-	// already.
+	// idle workers are reused, because their stacks have already grown.
 	idle []*worker
 }
 
 // worker is a goroutine that runs one function after another.
 type worker struct {
 	turn chan struct{}
-	work func() // nil: the worker ends
+	work func() // nil: the worker exits
 }
 
-// waiter is a goroutine that waits for its turn.
+// waiter is a blocked goroutine.
 type waiter struct {
-	until time.Time // zero: for as long as it takes
+	until time.Time // zero: no timeout
 	ready func() bool
 	turn  chan struct{}
 }
@@ -48,7 +47,7 @@ func (s *scheduler) start(f func()) {
 	s.waits = append(s.waits, &waiter{ready: func() bool { return true }, turn: w.turn})
 }
 
-// serve runs the work that a worker is given, until it gets a turn without work.
+// serve runs the functions assigned to a worker, until it is resumed without one.
 func (s *scheduler) serve(w *worker) {
 	for <-w.turn; w.work != nil; <-w.turn {
 		w.work()
@@ -58,7 +57,6 @@ func (s *scheduler) serve(w *worker) {
 	}
 }
 
-// dismiss lets the idle goroutines end.
 func (s *scheduler) dismiss() {
 	for _, w := range s.idle {
 		w.turn <- struct{}{}
@@ -90,7 +88,7 @@ func received(signal <-chan struct{}) bool {
 	}
 }
 
-// park passes the turn on, until ready returns true or a moment has come.
+// park blocks the calling goroutine until ready returns true or the given time is reached.
 func (s *scheduler) park(until time.Time, ready func() bool) {
 	w := &waiter{until: until, ready: ready, turn: make(chan struct{}, 1)}
 	s.waits = append(s.waits, w)
@@ -98,7 +96,7 @@ func (s *scheduler) park(until time.Time, ready func() bool) {
 	<-w.turn
 }
 
-// pass gives the turn to the next goroutine that need not wait any more. If all have to wait, time moves on.
+// pass resumes the next runnable goroutine. If all are blocked, it advances time.
 func (s *scheduler) pass() {
 	for len(s.turns) == 0 && !s.wake() {
 		if s.settling != nil {
@@ -116,7 +114,7 @@ func (s *scheduler) pass() {
 	next.turn <- struct{}{}
 }
 
-// wake finds all goroutines that need not wait any more; it returns false if there are none.
+// wake moves unblocked waiters to the runnable queue, and reports whether any goroutine is runnable.
 func (s *scheduler) wake() bool {
 	s.waits = slices.DeleteFunc(s.waits, func(w *waiter) bool {
 		due := !w.until.IsZero() && !s.now.Before(w.until) || w.ready()
@@ -128,7 +126,7 @@ func (s *scheduler) wake() bool {
 	return len(s.turns) > 0
 }
 
-// advance moves time on to the next thing that happens; it returns false if nothing will.
+// advance jumps to the next timer or timeout. It returns false if there is none.
 func (s *scheduler) advance() bool {
 	for len(s.timers) > 0 && s.timers[0].fire == nil {
 		heap.Pop(&s.timers)
@@ -154,7 +152,7 @@ func (s *scheduler) advance() bool {
 	return true
 }
 
-// settle gives a turn to every goroutine that need not wait for time to pass, until there are none.
+// settle runs goroutines until all have exited or are blocked, without advancing time.
 func (s *scheduler) settle() {
 	turn := make(chan struct{}, 1)
 	s.settling = turn
@@ -163,7 +161,7 @@ func (s *scheduler) settle() {
 	s.dismiss()
 }
 
-// timer is something that happens at a moment. One without fire was stopped.
+// timer is a callback scheduled at a virtual time. A stopped timer has a nil fire.
 type timer struct {
 	at     time.Time
 	number int
@@ -183,10 +181,10 @@ func (t timers) Less(i, j int) bool {
 
 func (t timers) Swap(i, j int) { t[i], t[j] = t[j], t[i] }
 
-// Push is for container/heap.
+// Push implements heap.Interface.
 func (t *timers) Push(x any) { *t = append(*t, x.(*timer)) }
 
-// Pop is for container/heap.
+// Pop implements heap.Interface.
 func (t *timers) Pop() any {
 	last := (*t)[len(*t)-1]
 	*t = (*t)[:len(*t)-1]

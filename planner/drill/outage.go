@@ -5,26 +5,25 @@ import (
 	"time"
 )
 
-// Outage is a time during which a service gave no right answer. It began between After and Failed, and ended between
-// Failing and Before.
+// Outage is a period in which probes of a service failed. It started between After and Failed, and ended between Failing and Before.
 type Outage struct {
-	After   time.Time `json:"after,omitzero"`  // a question that was sent then was still answered; zero: none was
-	Failed  time.Time `json:"failed"`          // the first question without an answer had ended by then
-	Failing time.Time `json:"failing"`         // the last question without an answer was sent then
-	Before  time.Time `json:"before,omitzero"` // the first question after that was answered by then; zero: none was
-	Samples int       `json:"samples"`         // questions without an answer
-	Error   string    `json:"error"`           // of the first
+	After   time.Time `json:"after,omitzero"`  // start of the last successful probe before it; zero: none
+	Failed  time.Time `json:"failed"`          // earliest end of a failed probe
+	Failing time.Time `json:"failing"`         // start of the last failed probe
+	Before  time.Time `json:"before,omitzero"` // end of the first successful probe after it; zero: none
+	Samples int       `json:"samples"`         // number of failed probes
+	Error   string    `json:"error"`           // of the first failed probe
 }
 
-// Least is the shortest time that it can have lasted.
+// Least returns the lower bound on the outage's duration.
 func (o Outage) Least() time.Duration { return max(0, o.Failing.Sub(o.Failed)) }
 
-// Most is the longest time that it can have lasted; false if its beginning or its end was not seen.
+// Most returns the upper bound on the outage's duration, and false if its start or end was not observed.
 func (o Outage) Most() (time.Duration, bool) {
 	return o.Before.Sub(o.After), !o.After.IsZero() && !o.Before.IsZero()
 }
 
-// atMost is the longest time that it can have lasted, as far as it was seen.
+// atMost returns the upper bound, measured from the first failure if the start was not observed.
 func (o Outage) atMost() time.Duration {
 	if o.After.IsZero() {
 		return o.Before.Sub(o.Failed)
@@ -32,11 +31,11 @@ func (o Outage) atMost() time.Duration {
 	return o.Before.Sub(o.After)
 }
 
-// Outages finds the outages in samples that are in the order in which they were sent. If a question that was answered
-// overlaps with one that failed, its answer ends no outage: nobody knows which of the two came first.
+// Outages returns the outages in samples, which must be sorted by start time. A successful probe that overlaps a failed one does not end
+// an outage, because their order is unknown.
 func Outages(samples []Sample) []Outage {
 	var out []Outage
-	var ended time.Time // the last question of the latest outage
+	var ended time.Time // end of the last failed probe of the latest outage
 	for i, s := range samples {
 		if s.Blind || s.Answered() {
 			continue
@@ -60,14 +59,14 @@ func Outages(samples []Sample) []Outage {
 	return out
 }
 
-// end notes when the latest outage was over at the latest.
+// end sets the upper bound on the end of the latest outage.
 func end(outages []Outage, samples []Sample, ended time.Time) {
 	if last := len(outages) - 1; last >= 0 {
 		outages[last].Before = answeredAfter(samples, ended)
 	}
 }
 
-// answeredBefore is when the last question was sent whose answer had come by a moment.
+// answeredBefore returns the start time of the last probe that had succeeded by moment.
 func answeredBefore(samples []Sample, moment time.Time) time.Time {
 	for _, s := range slices.Backward(samples) {
 		if s.Answered() && !s.Ended.After(moment) {
@@ -77,7 +76,7 @@ func answeredBefore(samples []Sample, moment time.Time) time.Time {
 	return time.Time{}
 }
 
-// answeredAfter is when the first answer came to a question that was sent after a moment.
+// answeredAfter returns the earliest end time of a successful probe that started after moment.
 func answeredAfter(samples []Sample, moment time.Time) time.Time {
 	var first time.Time
 	for i := len(samples) - 1; i >= 0 && !samples[i].Sent.Before(moment); i-- {
@@ -88,7 +87,7 @@ func answeredAfter(samples []Sample, moment time.Time) time.Time {
 	return first
 }
 
-// answeredBetween tells whether a question was sent and answered between two moments.
+// answeredBetween reports whether a probe started and succeeded between from and to.
 func answeredBetween(samples []Sample, from, to time.Time) bool {
 	for i := len(samples) - 1; i >= 0 && !samples[i].Sent.Before(from); i-- {
 		if samples[i].Answered() && !samples[i].Ended.After(to) {
@@ -98,8 +97,7 @@ func answeredBetween(samples []Sample, from, to time.Time) bool {
 	return false
 }
 
-// Unseen is how long an outage could last without any question failing because of it: the longest time between two
-// answers, one after the other.
+// Unseen returns the longest outage that could have gone undetected: the longest span of two consecutive successful probes.
 func Unseen(samples []Sample) time.Duration {
 	longest, last := time.Duration(0), -1
 	for i, s := range samples {
@@ -116,7 +114,7 @@ func Unseen(samples []Sample) time.Duration {
 	return longest
 }
 
-// Blind is for how long nothing was asked.
+// Blind returns the total time for which probes were skipped.
 func Blind(samples []Sample, interval time.Duration) time.Duration {
 	blind := time.Duration(0)
 	for _, s := range samples {

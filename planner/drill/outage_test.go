@@ -13,17 +13,16 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// manner is how a service fails.
 type manner int
 
 const (
-	refuses manner = iota // at once
-	hangs                 // until the client gives up
-	waits                 // until the service is back, or the client gives up
+	refuses manner = iota // fails immediately
+	hangs                 // until the client times out
+	waits                 // or until the client times out
 	manners
 )
 
-// service is down for a while.
+// service is down between from and to.
 type service struct {
 	clock    *clock.Clock
 	from, to time.Time
@@ -51,8 +50,7 @@ func (s service) answer(ctx context.Context, _ int) error {
 	return nil
 }
 
-// Outages of 0.1 to 60 s, of services that fail in different manners and are asked at different rates: the stated
-// bounds contain the truth, and an outage that was not seen is no longer than stated.
+// This covers outages of 0.1 to 60s, all failure modes and various probe rates. An undetected outage must not exceed the resolution.
 func TestOutagesContainTheTruth(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -104,7 +102,6 @@ func contains(t *testing.T, o Outage, s service, about string) {
 	assert.Assert(t, known && o.Least() <= lasted && lasted <= most, "%s: it lasted between %s and %s", about, o.Least(), most)
 }
 
-// The outage of a service that is down before the first question, or after the last, has no beginning or no end.
 func TestOutagesWithoutAnEnd(t *testing.T) {
 	t.Parallel()
 	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
@@ -120,12 +117,12 @@ func TestOutagesWithoutAnEnd(t *testing.T) {
 	assert.Equal(t, len(Outages(nil)), 0)
 }
 
-// Times in which nothing could be asked count neither as healthy nor as down.
+// Skipped probes count as neither healthy nor down.
 func TestBlind(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c := clock.NewVirtual(start)
-	// From the sixth second on, a question ignores its deadline.
+	// From the sixth second on, probes ignore their deadline.
 	p := &Prober{Clock: c, Interval: time.Second, Timeout: 2 * time.Second, Ask: func(ctx context.Context, n int) error {
 		if n == 5 {
 			return errors.New("refused")

@@ -1,8 +1,8 @@
-// Package drill measures what an injected failure does to a service, and compares that with the objectives.
+// Package drill measures the effect of an injected failure on a service, and compares it with the objectives. Start reading at Prober and
+// Evaluate.
 //
-// A service is asked at a fixed rate, without waiting for answers: otherwise a long outage would be a single slow
-// question. The results are not points in time but intervals that contain the truth, and times in which nothing could
-// be asked are reported as such.
+// Probes start at a fixed rate without waiting for earlier ones, because a long outage would otherwise look like a single slow probe.
+// Results are lower and upper bounds, and periods without probes are reported separately.
 package drill
 
 import (
@@ -16,44 +16,44 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// Question asks a service once, for the n-th time from 0 on. An error says what was wrong with the answer.
+// Question probes a service once; n counts the probes from 0. It returns an error if the probe failed.
 type Question func(ctx context.Context, n int) error
 
-// Unasked is the error of a question that could not be asked: it says nothing about the service.
+// Unasked means that a probe could not be sent, so the state of the service is unknown.
 type Unasked struct{ Err error }
 
-// Error says why.
+// Error returns the message of the cause.
 func (u Unasked) Error() string { return u.Err.Error() }
 
 // Unwrap returns the cause.
 func (u Unasked) Unwrap() error { return u.Err }
 
-// Sample is one question and how it ended.
+// Sample is the result of one probe.
 type Sample struct {
 	Number int
 	Sent   time.Time
 	Ended  time.Time
-	Error  string // empty: the answer was right
-	// Blind says that nothing was asked, and Error says why.
+	Error  string // empty: the probe succeeded
+	// Blind is true if the probe was skipped. Error then holds the reason.
 	Blind bool
 }
 
-// Answered tells whether the service gave a right answer to this question.
+// Answered reports whether the probe was sent and returned no error.
 func (s Sample) Answered() bool { return s.Error == "" && !s.Blind }
 
-// Prober asks one question again and again.
+// Prober runs one probe at a fixed rate.
 type Prober struct {
-	Clock    *clock.Clock  // nil: the machine's own
-	Interval time.Duration // between two questions, whether the first is answered or not
-	Timeout  time.Duration // after which a question counts as unanswered
+	Clock    *clock.Clock  // nil: the system clock
+	Interval time.Duration // between the starts of two probes
+	Timeout  time.Duration // after which a probe fails
 	Ask      Question
 
 	mu      sync.Mutex
 	samples []Sample
-	open    int // questions under way
+	open    int
 }
 
-// Run asks until ctx ends, and returns once the last question has ended too.
+// Run probes until ctx is done, and then waits for the probes in flight.
 func (p *Prober) Run(ctx context.Context) {
 	group, began := p.Clock.Group(), p.Clock.Now()
 	for n := 0; ; n++ {
@@ -67,11 +67,11 @@ func (p *Prober) Run(ctx context.Context) {
 		}
 		group.Go(func() error { p.ask(context.WithoutCancel(ctx), n); return nil })
 	}
-	_ = group.Wait() // how each ended is in its sample
+	_ = group.Wait() // errors are recorded in the samples
 }
 
-// blind says why no question can be asked now; empty: it can. A machine that slept or is overloaded must not make a
-// service look healthy, nor make it look down.
+// blind counts a probe as in flight and returns "", or returns the reason to skip it. A suspended or overloaded machine must not make the
+// service look healthy or down.
 func (p *Prober) blind(due time.Time) string {
 	if late := p.Clock.Now().Sub(due); late > p.Interval {
 		return fmt.Sprintf("probe skipped: this machine was %s behind schedule", late.Round(time.Millisecond))
@@ -110,7 +110,7 @@ func (p *Prober) keep(s Sample) {
 	p.samples = append(p.samples, s)
 }
 
-// Samples returns the questions that have ended, in the order in which they were sent.
+// Samples returns the finished probes in the order in which they started.
 func (p *Prober) Samples() []Sample {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Sentence says for people who were not there which drill it was, who ran it, and what it did to those who use the database. It claims
-// no more than was measured. A zero note is one of a drill before there were notes.
+// Sentence describes in one sentence which drill ran, who ran it, and its measured effect on the database's clients. The note is zero for
+// drills that an earlier version recorded.
 func Sentence(d regions.DrillRecord, n regions.DrillNote) string {
 	on := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + ", "
 	if who, _, _ := strings.Cut(n.Who, "@"); who != "" {
@@ -23,7 +23,7 @@ func Sentence(d regions.DrillRecord, n regions.DrillNote) string {
 	return on + ": " + answered(d, n) + writes(d, n) + "."
 }
 
-// injected describes the injected failure, after "a drill".
+// injected returns the clause that follows "a drill".
 func injected(d regions.DrillRecord) string {
 	words, known := map[string]string{
 		"region-loss":       "that took down region %s",
@@ -40,7 +40,6 @@ func injected(d regions.DrillRecord) string {
 	return fmt.Sprintf(words, regions.InLine(d.Lost))
 }
 
-// answered says for how long there was no answer.
 func answered(d regions.DrillRecord, n regions.DrillNote) string {
 	asked := "a probed service"
 	if n.Asked == regions.AskedDatabase {
@@ -63,7 +62,7 @@ func answered(d regions.DrillRecord, n regions.DrillNote) string {
 	return asked + " was unavailable for up to " + seconds(n.Gap) + aim(d)
 }
 
-// aim names the time to recover if that was missed, or may have been.
+// aim names the recovery time objective if it was, or may have been, missed.
 func aim(d regions.DrillRecord) string {
 	if d.Most <= d.Aim {
 		return ""
@@ -71,7 +70,6 @@ func aim(d regions.DrillRecord) string {
 	return " (recovery time objective: " + seconds(d.Aim) + ")"
 }
 
-// writes says what became of acknowledged writes.
 func writes(d regions.DrillRecord, n regions.DrillNote) string {
 	switch {
 	case d.WritesLost != nil && *d.WritesLost == 1:
@@ -86,7 +84,7 @@ func writes(d regions.DrillRecord, n regions.DrillNote) string {
 	return "; write loss was not checked (use --write)"
 }
 
-// lostAnyway says of a drill that ended early what is certain all the same.
+// lostAnyway reports lost writes, which are certain even if the drill was aborted.
 func lostAnyway(d regions.DrillRecord) string {
 	if d.WritesLost != nil && *d.WritesLost > 0 {
 		return writes(d, regions.DrillNote{})
@@ -94,7 +92,7 @@ func lostAnyway(d regions.DrillRecord) string {
 	return ""
 }
 
-// seconds rounds up, so that nothing took longer than what is said.
+// seconds rounds up, so that downtime is never understated.
 func seconds(d time.Duration) string {
 	const tenth, long = 100 * time.Millisecond, 2 * time.Minute
 	d = (d + tenth - 1).Truncate(tenth)
@@ -104,8 +102,8 @@ func seconds(d time.Duration) string {
 	return d.String()
 }
 
-// Gap is the longest time for which something that was asked may have been without an answer since the loss, and whether a question got
-// none. It is 0 where that is not known: something got no answer until the end, or was not asked often enough to tell.
+// Gap returns the longest time for which any probed service may have been down since the failure was injected, and whether any probe
+// failed. The time is 0 if it is unknown, because a service never recovered or was probed too rarely.
 func Gap(accounts []Account, at Times) (longest time.Duration, failed bool) {
 	known := len(accounts) > 0
 	for _, a := range accounts {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Each way in which a drill can end has its sentence, and none claims what nobody measured.
+// Each outcome has a summary, and none claims more than was measured.
 func TestSentence(t *testing.T) {
 	t.Parallel()
 	passed := func(change func(*regions.DrillRecord, *regions.DrillNote)) string {
@@ -30,18 +30,18 @@ func TestSentence(t *testing.T) {
 	for _, change := range []func(d *regions.DrillRecord, n *regions.DrillNote){
 		func(*regions.DrillRecord, *regions.DrillNote) {},
 		func(_ *regions.DrillRecord, n *regions.DrillNote) { n.Asked = regions.AskedMore },
-		func(d *regions.DrillRecord, n *regions.DrillNote) { // nobody looked at writes
+		func(d *regions.DrillRecord, n *regions.DrillNote) { // writes were not audited
 			d.WritesLost, n.Audited, n.Acknowledged = nil, false, 0
 		},
-		func(d *regions.DrillRecord, _ *regions.DrillNote) { d.WritesLost = nil }, // nobody could read them
+		func(d *regions.DrillRecord, _ *regions.DrillNote) { d.WritesLost = nil }, // the audit failed
 		func(d *regions.DrillRecord, n *regions.DrillNote) {
 			d.Verdict, n.Acknowledged = string(Inconclusive), 0
 		},
-		func(d *regions.DrillRecord, n *regions.DrillNote) { // back in time
+		func(d *regions.DrillRecord, n *regions.DrillNote) { // recovered in time
 			d.Drill, d.Lost, d.Least, d.Most, n.Failed, n.Gap = "zone-loss", "us-east1-b", 3*time.Second, 5*time.Second, true,
 				5100*time.Millisecond
 		},
-		func(d *regions.DrillRecord, n *regions.DrillNote) { // too late, and writes are gone
+		func(d *regions.DrillRecord, n *regions.DrillNote) { // recovered late and lost writes
 			d.Verdict, d.Least, d.Most, n.Failed, n.Gap, d.WritesLost = string(Failed), 70*time.Second, 80*time.Second, true,
 				80*time.Second, new(2)
 		},
@@ -49,8 +49,8 @@ func TestSentence(t *testing.T) {
 			d.Verdict, d.Never, n.Gap, n.Failed, n.Asked = string(Failed), true, 0, true, regions.AskedMore
 		},
 		func(d *regions.DrillRecord, _ *regions.DrillNote) { d.Verdict = string(Aborted) },
-		func(_ *regions.DrillRecord, n *regions.DrillNote) { n.Gap = 0 }, // nobody asked often enough
-		func(d *regions.DrillRecord, n *regions.DrillNote) { // of a former version
+		func(_ *regions.DrillRecord, n *regions.DrillNote) { n.Gap = 0 }, // too few probes
+		func(d *regions.DrillRecord, n *regions.DrillNote) { // recorded by an earlier version
 			d.Least, d.Most, *n = 3*time.Second, 5*time.Second, regions.DrillNote{}
 		},
 		func(d *regions.DrillRecord, n *regions.DrillNote) { d.Drill, n.Who = "of\nlater", "x\ny" },
@@ -60,7 +60,7 @@ func TestSentence(t *testing.T) {
 	golden.Assert(t, strings.Join(said, "\n")+"\n", "sentences.golden")
 }
 
-// The bound holds for whoever was asked least often, and there is none where somebody got no answer any more.
+// The bound follows the least frequent probe, and is unknown if a probe never recovered.
 func TestGap(t *testing.T) {
 	t.Parallel()
 	at := func(s int) time.Time { return time.Unix(int64(1000+s), 0) }

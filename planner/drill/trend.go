@@ -7,23 +7,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Trend sums up the runs of one drill, such as region-loss of eu, over time.
+// Trend summarises the runs of one drill and target, such as region-loss of eu.
 type Trend struct {
 	Drill  string              `json:"drill"`
 	Lost   string              `json:"lost"`
 	Runs   int                 `json:"runs"`
 	Passed int                 `json:"passed"`
 	Latest regions.DrillRecord `json:"latest"`
-	// Before is the median of the longest time that the earlier runs can have taken until everybody got answers again;
-	// absent: there is none.
+	// Before is the median upper bound on the recovery time of the earlier runs, or nil if there is none.
 	Before *time.Duration `json:"before_ns,omitempty"`
 }
 
-// Trends groups drills that lost the same thing, the one that ran last first. The known drills are in order, the latest
-// first.
+// Trends groups records by drill and target. Both the records and the result are sorted newest first.
 func Trends(known []regions.DrillRecord) []Trend {
 	var out []Trend
-	took := map[int][]time.Duration{} // of the earlier ones
+	took := map[int][]time.Duration{} // of the earlier runs
 	for _, d := range known {
 		i := slices.IndexFunc(out, func(t Trend) bool { return t.Drill == d.Drill && t.Lost == d.Lost })
 		if i < 0 {

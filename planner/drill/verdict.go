@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Verdict is how a drill ended, in a word.
+// Verdict is the outcome of a drill.
 type Verdict string
 
 // The verdicts.
 const (
 	Passed       Verdict = "passed"
 	Failed       Verdict = "failed"
-	Aborted      Verdict = "aborted"      // the failure was ended early, or never came
-	Inconclusive Verdict = "inconclusive" // what was seen allows both
+	Aborted      Verdict = "aborted"      // the failure was reverted early, or never injected
+	Inconclusive Verdict = "inconclusive" // the measurements allow both a pass and a failure
 )
 
 // String returns the verdict as part of a sentence, after "the drill".
@@ -28,43 +28,43 @@ func (v Verdict) String() string {
 	return string(v)
 }
 
-// Objectives are the aims with which the result of a drill is compared.
+// Objectives are the recovery objectives that a drill is evaluated against.
 type Objectives struct {
-	// Recover is how long after a failure the service may take to answer everywhere again; 0: no outage may be seen.
+	// Recover is the recovery time objective (RTO). If it is 0, no outage may be observed.
 	Recover time.Duration `json:"recover_ns"`
-	// Lost is how many acknowledged writes may be gone.
+	// Lost is the number of acknowledged writes that may be lost.
 	Lost int `json:"lost"`
-	// Lasts is for how long something was to be lost; 0: it came back at once, by itself.
+	// Lasts is the intended duration of the failure, or 0 if the target recovers by itself.
 	Lasts time.Duration `json:"lasts_ns,omitempty"`
 }
 
-// Writes says what became of the writes of a drill that audits them.
+// Writes is the result of checking for lost writes.
 type Writes struct {
 	Acknowledged int    `json:"acknowledged"`
-	Lost         int    `json:"lost"`             // acknowledged, and gone at the end
-	Unread       string `json:"unread,omitempty"` // why it is not known which are gone; empty: it is known
+	Lost         int    `json:"lost"`             // acknowledged, but missing at the end
+	Unread       string `json:"unread,omitempty"` // why the check failed; empty: it succeeded
 }
 
-// Finding is what a drill has found out.
+// Finding holds everything that a drill observed.
 type Finding struct {
 	Accounts []Account
 	Times    Times
-	Writes   *Writes // nil: none were audited
-	Aborted  string  // why it ended early; empty: it did not
+	Writes   *Writes // nil: writes were not audited
+	Aborted  string  // why the drill was aborted; empty: it was not
 }
 
-// Account is what one prober saw.
+// Account summarises the samples of one Prober.
 type Account struct {
 	Probe    string        `json:"probe"`
-	From     string        `json:"from,omitempty"` // the region that asked; empty: the machine that runs quorate
+	From     string        `json:"from,omitempty"` // the source region; empty: the machine that runs quorate
 	Interval time.Duration `json:"interval_ns"`
 	Samples  int           `json:"samples"`
 	Outages  []Outage      `json:"outages,omitempty"`
-	Unseen   time.Duration `json:"unseen_ns"`          // an outage shorter than this may not have been seen
-	Blind    time.Duration `json:"blind_ns,omitempty"` // for how long nothing was asked
+	Unseen   time.Duration `json:"unseen_ns"`          // resolution: a shorter outage may be undetected
+	Blind    time.Duration `json:"blind_ns,omitempty"` // time for which probes were skipped
 }
 
-// NewAccount sums up what a prober saw.
+// NewAccount builds the report from a Prober's samples.
 func NewAccount(probe, from string, interval time.Duration, samples []Sample) Account {
 	return Account{
 		Probe: probe, From: from, Interval: interval, Samples: len(samples),
@@ -72,25 +72,24 @@ func NewAccount(probe, from string, interval time.Duration, samples []Sample) Ac
 	}
 }
 
-// Times are the moments of a drill.
+// Times holds the timestamps of a drill's phases.
 type Times struct {
 	Begun  time.Time `json:"begun"`
-	Struck time.Time `json:"struck,omitzero"` // the failure began; zero: it never did
-	Ended  time.Time `json:"ended,omitzero"`  // it was taken back
-	Whole  time.Time `json:"whole,omitzero"`  // every replica was back
+	Struck time.Time `json:"struck,omitzero"` // the failure was injected; zero: never
+	Ended  time.Time `json:"ended,omitzero"`  // the failure was reverted
+	Whole  time.Time `json:"whole,omitzero"`  // all replicas had recovered
 }
 
-// Recovery is how long after the failure the service answered everywhere again, within bounds.
+// Recovery bounds the time from the failure until all probes succeeded again.
 type Recovery struct {
 	Least time.Duration `json:"least_ns"`
 	Most  time.Duration `json:"most_ns"`
-	Never bool          `json:"never,omitempty"` // some prober got no answer until the end
-	// Returned says that some prober got no answer until what was lost came back.
+	Never bool          `json:"never,omitempty"` // a probe was still failing at the end
+	// Returned is true if a probe recovered only after the failure was reverted.
 	Returned bool `json:"returned,omitempty"`
 }
 
-// before tells whether an outage has nothing to do with the failure: it was over by then, or had begun before and never
-// ended.
+// before reports whether an outage is unrelated to the failure: it ended before the injection, or started before it and never ended.
 func (t Times) before(o Outage) bool {
 	if o.Before.IsZero() {
 		return o.Failed.Before(t.Struck)
@@ -98,11 +97,10 @@ func (t Times) before(o Outage) bool {
 	return o.Before.Before(t.Struck)
 }
 
-// after tells whether an outage began once the failure was taken back.
 func (t Times) after(o Outage) bool { return !t.Ended.IsZero() && o.After.After(t.Ended) }
 
-// Recovered finds the latest recovery of all accounts. It looks at outages that ended after the failure and began
-// before that was taken back.
+// Recovered returns the slowest recovery in all reports. It considers outages that ended after the failure was injected and started
+// before it was reverted.
 func Recovered(accounts []Account, at Times) Recovery {
 	var r Recovery
 	for _, a := range accounts {
@@ -119,7 +117,7 @@ func Recovered(accounts []Account, at Times) Recovery {
 	return r
 }
 
-// Judge returns a verdict and the reasons for it.
+// Judge compares the measurements with the objectives, and returns a verdict and its reasons.
 func Judge(aimed Objectives, f Finding) (Verdict, []string) {
 	if f.Aborted != "" {
 		return Aborted, []string{f.Aborted}

@@ -7,15 +7,14 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A verdict follows from what is certain; what is not certain proves nothing.
+// A drill passes or fails only if the bounds prove it. Otherwise it is inconclusive.
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	at := func(seconds float64) time.Time {
 		return time.Unix(1000, 0).Add(time.Duration(seconds * float64(time.Second)))
 	}
 	times := Times{Begun: at(0), Struck: at(60), Ended: at(360), Whole: at(380)}
-	// The first and last failed questions were sent at from and to; the outage may have been up to a second longer on
-	// each side.
+	// The first and last failed probes started at from and to. The outage may be up to a second longer on each side.
 	out := func(from, to float64) Outage {
 		return Outage{After: at(from - 1), Failed: at(from), Failing: at(to), Before: at(to + 1)}
 	}
@@ -57,7 +56,7 @@ func TestJudge(t *testing.T) {
 		assert.Equal(t, len(reasons) == 0, verdict == Passed, name)
 	}
 	short := Times{Begun: at(0), Struck: at(60), Ended: at(70), Whole: at(75)}
-	for lasts, want := range map[time.Duration]Verdict{10 * time.Second: Inconclusive, 0: Passed} { // or it came back by itself
+	for lasts, want := range map[time.Duration]Verdict{10 * time.Second: Inconclusive, 0: Passed} { // 0: it recovers by itself
 		verdict, _ := Judge(Objectives{Recover: time.Minute, Lasts: lasts}, Finding{Accounts: account(out(61, 72)), Times: short})
 		assert.Equal(t, verdict, want)
 	}
@@ -65,7 +64,7 @@ func TestJudge(t *testing.T) {
 	assert.Equal(t, verdict, Aborted)
 }
 
-// Writes that were acknowledged have to be there afterwards, and if nobody could look, that proves nothing.
+// Acknowledged writes must survive. A failed audit is inconclusive.
 func TestJudgeWrites(t *testing.T) {
 	t.Parallel()
 	struck := Times{Begun: time.Unix(0, 0), Struck: time.Unix(1, 0)}
@@ -75,7 +74,7 @@ func TestJudgeWrites(t *testing.T) {
 	}{
 		{nil, Passed},
 		{&Writes{Acknowledged: 9}, Passed},
-		{&Writes{Acknowledged: 9, Lost: 1}, Passed}, // as many as are allowed
+		{&Writes{Acknowledged: 9, Lost: 1}, Passed}, // within the objective
 		{&Writes{Acknowledged: 9, Lost: 2}, Failed},
 		{&Writes{}, Inconclusive},
 		{&Writes{Acknowledged: 9, Unread: "refused"}, Inconclusive},

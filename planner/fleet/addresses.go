@@ -12,29 +12,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// network says where names lead. With manifests of the user's own that depends on who asks: the names of a cluster's DNS mean another
-// pod, or none, in every other cluster.
+// network simulates DNS resolution. With the user's own manifests the result depends on the client's cluster: a cluster-local name
+// resolves to a different pod, or to none, in other clusters.
 type network struct {
 	*Fleet
 	starts map[launch]start
-	// unlinked are the clusters whose DNS does not pass questions about the zone on to its name servers.
+	// noStubDomain has the clusters whose DNS does not forward queries for the DNS zone.
 	unlinked map[string]bool
 }
 
-// launch is a replica with one of its pod templates.
 type launch struct {
 	id       regions.ReplicaID
 	revision string
 }
 
-// start is how a pod starts its database. Only the host is known of one with the profile's manifests.
+// start describes how a pod starts its database. With the profile's manifests, only host is set.
 type start struct {
 	startup.Start
 	pod  string
-	host string // under which it advertises itself
+	host string // the advertised host
 }
 
-// setting returns what a flag says, or else the variable that stands for it; empty: neither is there.
+// setting returns the value of a flag, or else of its environment variable, or "" if neither is set.
 func (s start) setting(flag, variable string) string {
 	value, _ := s.Command.Value([]string{flag})
 	return strings.ReplaceAll(cmp.Or(value, s.Variable(variable)), "{pod}", s.pod)
@@ -42,7 +41,8 @@ func (s start) setting(flag, variable string) string {
 
 func (n *network) ownNames() bool { return n.topology.Spec.Base != "" }
 
-// startOf reads a pod's command. If that does not tell the name, it is what the topology said when the template first ran.
+// startOf parses a pod's command. If the command has no advertised host, the host comes from the topology at the time the revision first
+// ran.
 func (n *network) startOf(p *pod) start {
 	if !n.ownNames() {
 		return start{host: planner.Host(n.topology, p.id)}
@@ -62,7 +62,7 @@ func (n *network) startOf(p *pod) start {
 	return out
 }
 
-// hostOf returns the name that a replica advertises; without a pod, the one that the topology gives it.
+// hostOf falls back to the host in the topology if the replica has no pod.
 func (n *network) hostOf(id regions.ReplicaID) string {
 	if p := n.clusters[id.Cluster].pods[id.Pod()]; p != nil {
 		return n.startOf(p).host
@@ -70,7 +70,7 @@ func (n *network) hostOf(id regions.ReplicaID) string {
 	return planner.Host(n.topology, id)
 }
 
-// leadsTo returns the replica at which a name ends for the pods of a cluster; zero: none.
+// leadsTo returns the replica that host resolves to in cluster from, or the zero value.
 func (n *network) leadsTo(from, host string) regions.ReplicaID {
 	name, rest, _ := strings.Cut(host, ".")
 	if strings.HasSuffix(host, "."+n.topology.Spec.DNS.Zone) {
@@ -87,7 +87,7 @@ func (n *network) leadsTo(from, host string) regions.ReplicaID {
 	return regions.ReplicaID{}
 }
 
-// completes tells whether the cluster's own DNS answers for what follows the name of a pod, with the help of the pods' search list.
+// completes reports whether cluster DNS resolves the suffix after a pod name, using the pods' search list.
 func (c *cluster) completes(rest string) bool {
 	_, place, _ := strings.Cut(rest, ".")
 	return place == "" || strings.HasPrefix(c.declared().Namespace+".svc."+c.declared().DNSDomain()+".", place+".")
@@ -109,7 +109,7 @@ func (n *network) inZone(from, host string) regions.ReplicaID {
 	return regions.ReplicaID{}
 }
 
-// misled returns a member that a replica with a name would not find, or that would not find the replica.
+// misled returns a member that the replica could not reach, or that could not reach the replica at host.
 func (n *network) misled(id regions.ReplicaID, host string) (regions.ReplicaID, bool) {
 	if !n.ownNames() {
 		return regions.ReplicaID{}, false
@@ -127,10 +127,10 @@ func (n *network) misled(id regions.ReplicaID, host string) (regions.ReplicaID, 
 	return others[at].replica, true
 }
 
-// hostInURL finds the host in a URL, and in a flag that names a server.
+// hostInURL matches the host in a URL or a --host flag.
 var hostInURL = regexp.MustCompile(`(?:^--host=|://(?:\w+@)?)([^:/@]+):\d`)
 
-// hostIn returns the first host in some words; empty: there is none.
+// hostIn returns "" if no word contains a host.
 func hostIn(words ...string) string {
 	for _, word := range words {
 		if m := hostInURL.FindStringSubmatch(word); m != nil {
@@ -140,7 +140,7 @@ func hostIn(words ...string) string {
 	return ""
 }
 
-// answering returns the replica that answers a command in another one, which need not dial itself; false: none does.
+// answering returns the replica that a command run in replica id connects to, or false if that replica is not reachable.
 func (n *network) answering(id regions.ReplicaID, argv []string) (regions.ReplicaID, bool) {
 	host := hostIn(argv...)
 	if host == "" || host == "127.0.0.1" || host == n.hostOf(id) {

@@ -25,7 +25,6 @@ func (c *cluster) admit(verb, resource, name string) error {
 	return nil
 }
 
-// quotasOf returns the cluster's ResourceQuotas.
 func quotasOf(c *cluster) []regions.Quota {
 	var out []regions.Quota
 	if limit := c.admission.quota; limit > 0 {

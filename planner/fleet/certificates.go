@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// certificatesPort issues real certificates, by authorities that the model keeps.
+// certificatesPort issues real certificates from CAs that the simulator holds.
 type certificatesPort struct{ *run }
 
 func (p certificatesPort) Issue(ctx context.Context, cluster string, generation int) error {
@@ -44,7 +44,6 @@ func (p certificatesPort) Issue(ctx context.Context, cluster string, generation 
 	})
 }
 
-// chains are the certificates that a cluster has.
 func (c *cluster) chains() map[string]string {
 	if c.certificates == nil {
 		return nil
@@ -57,7 +56,7 @@ func (f *Fleet) certificateFacts() profiles.Certificates {
 	return facts.Certificates
 }
 
-// authoritiesAt creates the authorities that a generation needs.
+// authoritiesAt creates the CAs that a certificate generation needs.
 func (f *Fleet) authoritiesAt(generation int) (err error) {
 	create := func() (*certificates.CA, error) {
 		return certificates.NewCA(f.topology.Metadata.Name, f.now(), rand.Reader)
@@ -75,8 +74,7 @@ func (f *Fleet) authoritiesAt(generation int) (err error) {
 	return err
 }
 
-// Shown tells whether a replica shows its certificates. Without an issuer, replicas of the model take up new ones at
-// once.
+// Shown reports whether a replica presents its certificates. Without cert-manager, simulated replicas load new ones immediately.
 func (p certificatesPort) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	shows := false
 	p.look(func() {
@@ -86,15 +84,15 @@ func (p certificatesPort) Shown(ctx context.Context, id regions.ReplicaID, state
 	return shows, p.pause(ctx, p.latency())
 }
 
-// secured checks that no replica starts before its cluster has certificates for it.
+// secured checks that no replica starts before its cluster has certificates.
 func (c *cluster) secured(op string) {
 	if c.topology.IssuesCertificates() && c.certificates == nil {
 		c.violation("%s in %s, which has no replica certificates", op, c.name)
 	}
 }
 
-// trusted checks, when a cluster gets new certificates, that every running replica trusts those of every cluster. Some
-// databases learn whom to trust only when they start.
+// trusted checks, after a cluster gets new certificates, that every running replica trusts those of every cluster. Some databases load
+// their CA bundle only at startup.
 func (f *Fleet) trusted(changed string) {
 	type pair struct{ cluster, trusted string }
 	asked := map[pair]bool{}
@@ -117,12 +115,11 @@ func (f *Fleet) trusted(changed string) {
 	}
 }
 
-// mounts tells whether the pod has a Secret.
 func (p *pod) mounts(secret string) bool {
 	return strings.Contains(fmt.Sprint(p.templateNamed(p.revision)), secret)
 }
 
-// accepted checks that a replica which trusts these authorities accepts the certificates of a cluster.
+// accepted checks that a replica with the CA bundle trusts accepts the certificates of a cluster.
 func (f *Fleet) accepted(by regions.ReplicaID, trusts, cluster, changed string) {
 	of, shown := f.clusters[cluster], f.clusters[cluster].certificates
 	if shown == nil {

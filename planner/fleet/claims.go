@@ -8,13 +8,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// goingClaim is a volume claim that somebody deleted while its pod runs. It is gone once the pod has ended.
+// goingClaim is a PVC that was deleted while its pod runs. It is removed once the pod has terminated.
 type goingClaim struct {
 	since time.Time
 	byRun bool
 }
 
-// deleteClaim deletes the volume claim of a replica, as people do.
 func (c *cluster) deleteClaim(id regions.ReplicaID, reclaim string) {
 	name := c.claimName(id)
 	if c.claims[name] == nil {
@@ -26,8 +25,8 @@ func (c *cluster) deleteClaim(id regions.ReplicaID, reclaim string) {
 	c.touch()
 }
 
-// endClaim removes deleted claims once no pod uses them. A pod that found no node for its disk does not, and gets a new one
-// (kubernetes, pvcprotection; createMissingPersistentVolumeClaims).
+// endClaim removes terminating PVCs that no pod uses. A pod that is unschedulable because of its volume does not count as a user, and
+// gets a new PVC (kubernetes, pvcprotection; createMissingPersistentVolumeClaims).
 func (c *cluster) endClaim(id regions.ReplicaID) {
 	p := c.pods[id.Pod()]
 	if len(c.going) == 0 || p != nil && (p.node != nowhere || !p.lacksDisk()) {
@@ -57,7 +56,6 @@ func (c *cluster) endClaim(id regions.ReplicaID) {
 	}
 }
 
-// claimStates are the claims as an API server shows them.
 func (c *cluster) claimStates() []regions.ClaimState {
 	var out []regions.ClaimState
 	for _, name := range slices.Sorted(maps.Keys(c.claims)) {
@@ -77,8 +75,8 @@ func (c *cluster) claimStates() []regions.ClaimState {
 	return out
 }
 
-// checkDisk checks that a run takes a replica's disk away only if a person has named that replica, and only while the
-// data of all others is whole.
+// checkDisk checks that a run discards a replica's volume only if the user named that replica, and only while all other replicas have
+// their data.
 func (i *invariants) checkDisk(p *pod) {
 	claim, going := p.going[p.claimName(p.id)]
 	if !going || claim.byRun || claim.since.After(p.lastWritten.Add(-2*time.Second)) {
@@ -94,14 +92,14 @@ func (i *invariants) checkDisk(p *pod) {
 	}
 }
 
-// gives tells whether the step that deletes a pod exists because a person named the replica.
+// gives reports whether the current step in a cluster deletes a pod because the user asked to discard or replace its volume.
 func (r *run) gives(cluster string) bool {
 	intent, _ := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
 	return step.ChangesReplicas() && (step.Payload.LoseDisk || step.Payload.Replaces)
 }
 
-// terminateNamespace deletes the deployment's namespace with all that is in it, as people do. It is gone once its pods have ended.
+// terminateNamespace simulates a manual deletion of the deployment's namespace, which finishes once its pods have terminated.
 func (c *cluster) terminateNamespace() {
 	c.logf("%s: namespace deleted by hand", c.name)
 	c.leaving = true
@@ -110,7 +108,7 @@ func (c *cluster) terminateNamespace() {
 		p.remove(p, "hand")
 	}
 	for _, s := range c.sortedSets() {
-		s.spec.replicas, s.seen.replicas = 0, 0 // its controller makes none any more
+		s.spec.replicas, s.seen.replicas = 0, 0 // stop the controller from creating pods
 		delete(c.sets, s.setName)
 	}
 	c.endNamespace()

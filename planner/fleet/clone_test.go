@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cloneRecord is a record as it is now, for a test that puts it back.
+// cloneRecord copies the contents of a state ConfigMap, so that a test can restore them later.
 func cloneRecord(r regions.Record) regions.Record {
 	r.Inventory = slices.Clone(r.Inventory)
 	r.Clusters = maps.Clone(r.Clusters)

@@ -20,56 +20,56 @@ type cluster struct {
 	admission       admission
 	name, region    string
 	uid             string
-	version         int // resourceVersion, one counter for the cluster
+	version         int // resourceVersion; one counter per cluster
 	namespace       bool
 	sets            map[string]*set
-	ending          map[string]map[string]any           // sets that are being deleted without their pods, as the API server still has them
-	collectorAway   bool                                // the garbage collector does nothing
-	installed       map[string]int                      // how many sets there have been with a name
-	templates       map[string][]regions.VolumeTemplate // of the last set with a name
-	former          map[string][]regions.Revision       // of sets that were deleted without their pods, by the set
+	ending          map[string]map[string]any           // deleted StatefulSets that the API server still has
+	collectorAway   bool                                // the garbage collector is not running
+	installed       map[string]int                      // by StatefulSet name
+	templates       map[string][]regions.VolumeTemplate // of the latest StatefulSet with each name
+	former          map[string][]regions.Revision       // by the name of the deleted StatefulSet
 	pods            map[string]*pod                     // by name
-	claims          map[string]*claim                   // of replicas, by name
-	keptClaims      map[string]*claim                   // retained PVCs, by name
+	claims          map[string]*claim                   // the replicas' PVCs, by name
+	keptClaims      map[string]*claim                   // by name
 	volumes         map[string]*volume
-	claimed         int                   // how many claims there have been
-	volumesDenied   bool                  // runs may not change volumes
-	list            regions.MemberList    // without a resourceVersion: there is none
-	going           map[string]goingClaim // terminating PVCs
-	deniedRetention bool                  // a write that retains or restores a PV was denied, so a PV may rightly lack its kept PVC
+	claimed         int
+	volumesDenied   bool               // runs may not change PVs
+	list            regions.MemberList // does not exist if its resourceVersion is empty
+	going           map[string]goingClaim
+	deniedRetention bool // a write that retains or restores a PV was denied, so a PV may lack its retained PVC
 	finalizers      finalizers
-	leaving         bool // the namespace is being deleted
+	leaving         bool
 	objects         map[regions.ObjectRef]map[string]any
 	record          regions.Record
 	lease           lease
-	term            regions.Term                   // the term in the Lease, regardless of its holder
-	refusedUntil    time.Time                      // evictions are refused until then
-	silent          bool                           // unreachable
-	stranded        map[regions.ReplicaID][]func() // replicas whose nodes are lost, with what happens once these are back
-	cordoned        map[int]time.Time              // node → since when it takes no new pods
-	failure         *failure                       // of a drill; nil: there is none
-	unanswered      int                            // requests so far
+	term            regions.Term // the term in the Lease, regardless of its holder
+	refusedUntil    time.Time
+	silent          bool
+	stranded        map[regions.ReplicaID][]func() // by replica: the actions that are deferred until the node is back
+	cordoned        map[int]time.Time              // node → when it was cordoned
+	failure         *failure                       // nil if no drill is running
+	unanswered      int
 	nameServer      simNameServer
-	certificates    *regions.CertificatesState // nil: none were issued
-	issuer          *certificates.CA           // of cert-manager; nil: there is none
-	issued          *regions.CertificatesState // what it has issued for the replicas
+	certificates    *regions.CertificatesState // nil if none were issued
+	issuer          *certificates.CA           // cert-manager's CA, or nil
+	issued          *regions.CertificatesState // the certificates that cert-manager has issued
 	watchers        []chan struct{}
-	history         map[int]picture // resourceVersion → who was down then
+	history         map[int]picture // by resourceVersion
 	address         int
-	declaredIn      *regions.Topology // the topology in which found was looked up
+	declaredIn      *regions.Topology // the topology that cachedSpec comes from
 	found           regions.Cluster
-	changed         int                  // how often something may have changed in it
-	shown           regions.ClusterState // as it was last read
+	changed         int // counts possible changes in this cluster
+	shown           regions.ClusterState
 	shownAt         moment
-	fallen          []regions.ReplicaID // who was down at the last count
+	fallen          []regions.ReplicaID
 	countedAt       moment
 }
 
-// picture is what a cluster looked like at a resourceVersion.
+// picture records which replicas of a cluster were down at a resourceVersion.
 type picture struct {
 	at   time.Time
 	down []regions.ReplicaID
-	// failing are the replicas in down that cannot start and do not come back by themselves.
+	// failing is the subset of down that does not recover by itself.
 	failing map[regions.ReplicaID]bool
 }
 
@@ -83,13 +83,13 @@ func (l lease) belongsTo(holder string, now time.Time) bool {
 	return l.holder == holder && now.Before(l.renewed.Add(l.ttl))
 }
 
-// touch counts an event in a cluster and tells its watchers.
+// touch counts a change that may affect the quorum, and notifies the watchers.
 func (c *cluster) touch() int {
 	c.moves++
 	return c.tell()
 }
 
-// gain is touch for one more replica that serves: that cannot cost the quorum.
+// gain is recordChange for a replica that starts serving, which cannot cost the quorum.
 func (c *cluster) gain() int {
 	had := c.quorum && c.quorumAt == moment{c.changes, c.moves}
 	c.moves++
@@ -99,7 +99,7 @@ func (c *cluster) gain() int {
 	return c.tell()
 }
 
-// tell is touch for changes that do not affect which replicas serve, or where.
+// tell is recordChange for changes that do not affect which replicas serve, or where.
 func (c *cluster) tell() int {
 	c.version++
 	c.stir()
@@ -114,7 +114,6 @@ func (c *cluster) tell() int {
 	return c.version
 }
 
-// down are the expected replicas that do not serve.
 func (c *cluster) down() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range c.sortedSets() {
@@ -127,7 +126,7 @@ func (c *cluster) down() []regions.ReplicaID {
 	return out
 }
 
-// failing are those that do not come back by themselves: they cannot start, or wait for a quorum.
+// failing returns the replicas that do not recover by themselves: they cannot start, or they wait for a quorum.
 func (c *cluster) failing() map[regions.ReplicaID]bool {
 	out := map[regions.ReplicaID]bool{}
 	for _, p := range c.sortedPods() {
@@ -141,7 +140,7 @@ func (c *cluster) failing() map[regions.ReplicaID]bool {
 	return out
 }
 
-// hasQuorum tells whether enough replicas serve, as far as one can see from outside.
+// hasQuorum reports whether enough replicas serve, judging by the state of their pods.
 func (f *Fleet) hasQuorum() bool {
 	if now := (moment{f.changes, f.moves}); f.quorumAt != now {
 		f.quorum, f.quorumAt = regions.MembersNow(f.topology, f.states(), regions.UnaskedStay).Exposure().Available(), now
@@ -149,7 +148,7 @@ func (f *Fleet) hasQuorum() bool {
 	return f.quorum
 }
 
-// states returns the states of all clusters, also of those that the topology no longer names.
+// states includes clusters that the topology no longer lists.
 func (f *Fleet) states() []regions.ClusterState {
 	names := f.inhabited()
 	out := make([]regions.ClusterState, len(names))
@@ -159,7 +158,7 @@ func (f *Fleet) states() []regions.ClusterState {
 	return out
 }
 
-// mostRun tells whether most replicas of all clusters run: before that, none can serve.
+// mostRun reports whether a majority of all replicas is running. Until then, none can serve.
 func (f *Fleet) mostRun() bool {
 	now := moment{f.changes, f.stirs}
 	if f.runningAt != now {
@@ -180,7 +179,7 @@ func (f *Fleet) countRunning() int {
 	return running
 }
 
-// serving is mostRun for callers that have not locked the fleet.
+// serving is isMajorityRunning for callers that do not hold the mutex.
 func (f *Fleet) serving() (serves bool) {
 	f.look(func() { serves = f.mostRun() })
 	return serves
@@ -202,7 +201,7 @@ func (c *cluster) sortedSets() []*set {
 	return out
 }
 
-// state is the cluster as an API server shows it. Most reads find what the last one found.
+// state returns the cluster as its API server shows it. Most of the result is cached between changes.
 func (c *cluster) state() regions.ClusterState {
 	if now := c.moment(); c.shownAt != now {
 		c.shown, c.shownAt = c.show(), now
@@ -213,14 +212,13 @@ func (c *cluster) state() regions.ClusterState {
 	}
 	state.Record, state.Authority, state.Certificates = c.record, c.nameServerState(), c.ofIssuer(c.certificates)
 	if state.Certificates == nil && c.topology.Secure() && c.uses(regions.CertificatesName(c.topology.Metadata.Name)) {
-		state.Certificates = &regions.CertificatesState{OfOthers: true} // the model knows nothing about these
+		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
 	}
 	state.SetAsideLeft()
 	c.findRetained(&state)
 	return state
 }
 
-// uses tells whether any pod mounts a Secret.
 func (c *cluster) uses(secret string) bool {
 	for _, p := range c.pods {
 		if p.mounts(secret) {
@@ -256,7 +254,7 @@ func (c *cluster) show() regions.ClusterState {
 	return state
 }
 
-// declared is the cluster as the topology has it, or had it last.
+// declared returns the cluster's entry in the topology, or the last one if the cluster was removed.
 func (c *cluster) declared() regions.Cluster {
 	if c.declaredIn != c.topology {
 		if found, named := c.topology.ClusterByName(c.name); named {
@@ -267,7 +265,7 @@ func (c *cluster) declared() regions.Cluster {
 	return c.found
 }
 
-// unreachable is the error of a cluster that does not answer. Its text differs each time.
+// unreachable returns an error whose text differs on every call.
 func (c *cluster) unreachable() unreachableError {
 	c.unanswered++
 	return unreachableError{c.name, c.unanswered}

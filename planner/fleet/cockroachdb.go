@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cockroachDB plays CockroachDB, which copies its data and is initialised by a command. Its figures are recomputed every ten
+// cockroachDB simulates CockroachDB, which replicates ranges and is initialised by a command. Its metrics are recomputed every ten
 // seconds, so they lag.
 type cockroachDB struct {
 	generic
-	foreign string  // a cluster whose replicas belong to another database
-	told    figures // the last ones
+	foreign string // a cluster whose replicas belong to another database
+	told    figures
 	settings
 	decommissions
 	placement
@@ -27,7 +27,7 @@ func newCockroachDB(of generic) played {
 	return &cockroachDB{generic: of}
 }
 
-// figures are what all members report at a moment.
+// figures is the output of `node status` at one point in time.
 type figures struct {
 	at   time.Time
 	text string
@@ -43,7 +43,7 @@ func (d *cockroachDB) left(id regions.ReplicaID) {
 func (d *cockroachDB) joined(id regions.ReplicaID) {
 	d.told = figures{}
 	d.generic.joined(id)
-	d.dataVersion() // all replicas may run a newer one from now on
+	d.dataVersion() // all replicas may now run a newer version
 }
 
 func (d *cockroachDB) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
@@ -71,7 +71,7 @@ func (d *cockroachDB) exec(id regions.ReplicaID, argv []string) rollout.ExecResu
 	return d.generic.exec(id, argv)
 }
 
-// session plays `cockroach sql`. Only the question who answers may dial another name than the replica's own.
+// session simulates `cockroach sql`. Only the identity query may dial a host other than the replica's own.
 func (d *cockroachDB) session(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	to, answers := d.network.answering(id, argv)
 	who := strings.HasSuffix(argv[len(argv)-1], "crdb_internal.node_id()")
@@ -88,7 +88,7 @@ func (d *cockroachDB) session(id regions.ReplicaID, argv []string) rollout.ExecR
 	return d.sql(id, argv)
 }
 
-// nodes plays `cockroach node`, if the replica is asked by a name that its pod knows.
+// nodes simulates `cockroach node`.
 func (d *cockroachDB) nodes(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	if !d.dials(id, argv) {
 		return rollout.ExecResult{Stderr: "ERROR: cannot dial server.", ExitCode: 1}
@@ -110,14 +110,13 @@ func (d *cockroachDB) nodes(id regions.ReplicaID, argv []string) rollout.ExecRes
 	return d.checkedDecommission(named, argv)
 }
 
-// dials tells whether a command uses the name that the running replica advertises: its pod may not know another one
-// yet.
+// dials reports whether a command dials the host that the running pod advertises. The pod may not know a newer name yet.
 func (d *cockroachDB) dials(id regions.ReplicaID, argv []string) bool {
 	return hostIn(argv...) == d.network.hostOf(id)
 }
 
-// stands is what a replica says while the database lacks most of its replicas: one that served before still answers,
-// one that started since does not.
+// stands is a replica's response while most replicas are down: one that was serving still accepts the connection, one that started since
+// does not.
 func (d *cockroachDB) stands(id regions.ReplicaID) rollout.ExecResult {
 	if m := d.members[id]; m == nil || !m.up {
 		return rollout.ExecResult{
@@ -128,10 +127,10 @@ func (d *cockroachDB) stands(id regions.ReplicaID) rollout.ExecResult {
 	return rollout.ExecResult{Stderr: "ERROR: query execution canceled due to statement timeout\nSQLSTATE: 57014", ExitCode: 1}
 }
 
-// status is `node status --ranges` as it was at the last recomputation. A gate asks in all clusters at one moment.
+// status returns `node status --ranges` as of the last recomputation. A health check queries all clusters at once.
 func (d *cockroachDB) status() string {
 	at := d.now().Truncate(figuresAge)
-	if d.opts.even { // a short rollout.gateInterval would look at figures from before the restart
+	if d.opts.even { // otherwise a short rollout.gateInterval would see metrics from before the restart
 		at = d.now()
 	}
 	if d.told.text == "" || !d.told.at.Equal(at) {

@@ -51,8 +51,9 @@ func (d *cockroachDB) checkedDecommission(named roll, argv []string) rollout.Exe
 	return d.decommission(named)
 }
 
-// isBlocked reports whether some replica on the nodes has no other place. With too few nodes, ranges make do with a smaller odd number of
-// voters, but at least three (cockroachlabs.com, "Node Shutdown", "Size and replication factor"). A node that is down takes none.
+// isBlocked reports whether a range replica on the nodes cannot move anywhere. With too few nodes, ranges use a smaller odd number of
+// voters, but at least three (cockroachlabs.com, "Node Shutdown", "Size and replication factor"). A node that is down accepts no
+// replicas.
 func (d *cockroachDB) isBlocked(named roll) bool {
 	stays := func(e *entry) bool { return !e.leaving && !slices.Contains(named, e) }
 	inRegion := func(e *entry) bool { return stays(e) && d.topology.RegionOf(e.replica.Cluster) == d.requiredRegion }

@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// decommissions is how nodes that leave hand their copies to the others.
+// decommissions controls how decommissioning nodes move their range replicas to other nodes.
 type decommissions struct {
-	moving  time.Duration // how long that takes; 0: as long as it takes to catch up
-	stalled bool          // no copy finds another place
-	counted time.Time     // until when the copies have moved
-	filled  float64       // the part of every disk that is used; 0: a tenth
+	moving  time.Duration // defaults to options.catchUpTime
+	stalled bool          // no range replica can move
+	counted time.Time     // progress is counted up to this time
+	filled  float64       // the used fraction of every disk; 0 means 10%
 
 	requiredRegion string            // a zone configuration requires a replica in this region
 	withoutChecks  bool              // the version has no pre-flight checks
@@ -25,13 +25,13 @@ type decommissions struct {
 }
 
 const (
-	// copies is how many copies of ranges a node has.
+	// copies is the number of range replicas on a node.
 	copies = 1000
-	// remembered is how long the others pass on what a dead node has told them (pkg/gossip, NodeDescriptorTTL).
+	// remembered is how long other nodes keep gossiping about a dead node (pkg/gossip, NodeDescriptorTTL).
 	remembered = 2 * time.Hour
 )
 
-// enrol gives an empty disk the next node ID.
+// enrol gives an empty volume the next node ID.
 func (d *cockroachDB) enrol(p *pod) {
 	if p.disk.data == nil {
 		e := &entry{id: uint64(len(d.roll) + 1), replica: p.id, reported: true, since: d.now()}
@@ -40,7 +40,7 @@ func (d *cockroachDB) enrol(p *pod) {
 	}
 }
 
-// admits ends a new node that does not find the others, or that they do not find: each checks the ID of the node that answers (pkg/rpc,
+// admits crashes a new node that cannot reach the others or be reached by them: each checks the ID of the node that responds (pkg/rpc,
 // HeartbeatService.Ping).
 func (d *cockroachDB) admits(p *pod) (waiting string) {
 	if _, misled := d.network.misled(p.id, d.network.hostOf(p.id)); misled && p.disk.data == nil {
@@ -48,13 +48,13 @@ func (d *cockroachDB) admits(p *pod) (waiting string) {
 	}
 	command := d.network.startOf(p).Command
 	_, locality := command.Value([]string{"--locality"})
-	if _, file := command.Value([]string{"--locality-file"}); file && locality { // they are alternatives
+	if _, file := command.Value([]string{"--locality-file"}); file && locality { // the flags are mutually exclusive
 		return crashLoop
 	}
 	return d.generic.admits(p)
 }
 
-// begins lets a node that is leaving take part without being ready (cockroachlabs.com, "Node Shutdown").
+// begins lets a decommissioning node participate without being ready (cockroachlabs.com, "Node Shutdown").
 func (d *cockroachDB) begins(p *pod) (ready bool) {
 	d.enrol(p)
 	p.disk.data.host = d.network.hostOf(p.id)
@@ -66,7 +66,7 @@ func (d *cockroachDB) begins(p *pod) (ready bool) {
 	return !unready && !p.disk.data.gone
 }
 
-// checkGivenUp checks that the disk of a node is given up only while the others have their data.
+// checkGivenUp checks that a node's volume is discarded only while the other nodes have their data.
 func (d *cockroachDB) checkGivenUp(e *entry) {
 	for id, m := range d.members {
 		if m.emptied && id != e.replica && e.disk.whole() {
@@ -76,7 +76,7 @@ func (d *cockroachDB) checkGivenUp(e *entry) {
 	}
 }
 
-// move lets the copies of leaving nodes move until now.
+// move moves range replicas off decommissioning nodes, up to the current time.
 func (d *cockroachDB) move() {
 	passed := d.since(d.counted)
 	d.counted = d.now()
@@ -90,7 +90,6 @@ func (d *cockroachDB) move() {
 	}
 }
 
-// holds is how many copies a node has.
 func (d *cockroachDB) holds(e *entry) int {
 	takes := d.moving
 	if takes == 0 {
@@ -102,7 +101,7 @@ func (d *cockroachDB) holds(e *entry) int {
 	return copies - int(copies*e.handed/takes)
 }
 
-// nodesOf returns the nodes that a command names; false if it names one that there never was.
+// nodesOf returns the nodes that a command names, and false if one of them never existed.
 func (d *cockroachDB) nodesOf(argv []string) (roll, bool) {
 	var out roll
 	for _, arg := range argv {
@@ -113,7 +112,7 @@ func (d *cockroachDB) nodesOf(argv []string) (roll, bool) {
 	return out, len(out) > 0 && !slices.Contains(out, nil)
 }
 
-// concerned returns the cluster of the first node that a command names: any node can be told of another one.
+// concerned returns the cluster of the first node that a command names, since the command can run on any node.
 func (d *cockroachDB) concerned(asked regions.ReplicaID, argv []string) string {
 	if named, known := d.nodesOf(argv); known && argv[1] == "node" {
 		return named[0].replica.Cluster
@@ -121,8 +120,8 @@ func (d *cockroachDB) concerned(asked regions.ReplicaID, argv []string) string {
 	return d.generic.concerned(asked, argv)
 }
 
-// decommission plays `node decommission --wait=none`: it marks nodes as leaving, and as gone once none of them has a copy left
-// (pkg/cli/node.go, runDecommissionNodeImpl).
+// decommission simulates `node decommission --wait=none`: it marks the nodes as decommissioning, and as decommissioned once none has a
+// range replica left (pkg/cli/node.go, runDecommissionNodeImpl).
 func (d *cockroachDB) decommission(named roll) rollout.ExecResult {
 	named = named.present()
 	for _, e := range named {
@@ -150,7 +149,7 @@ func (d *cockroachDB) decommission(named roll) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: out.String()}
 }
 
-// recommission takes back what decommission began, unless it has ended.
+// recommission cancels a decommission that has not finished.
 func (d *cockroachDB) recommission(named roll) rollout.ExecResult {
 	if len(named.present()) < len(named) {
 		return rollout.ExecResult{Stderr: "ERROR: can only recommission a decommissioning node; found to be decommissioned", ExitCode: 1}
@@ -165,7 +164,6 @@ func (d *cockroachDB) recommission(named roll) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: "id\tis_live\treplicas\tis_decommissioning\tmembership\tis_draining\n"}
 }
 
-// hosts returns the names that replicas advertised as they last started.
 func (d *cockroachDB) hosts() func(regions.ReplicaID) string {
 	last := map[regions.ReplicaID]string{}
 	for _, e := range d.roll {
@@ -174,8 +172,8 @@ func (d *cockroachDB) hosts() func(regions.ReplicaID) string {
 	return func(id regions.ReplicaID) string { return last[id] }
 }
 
-// membership lists all nodes. The copies are what a node itself has told the others lately: a dead one seems to have none. Its address
-// is on record until it is decommissioned.
+// membership lists all nodes. Replica counts come from gossip, so a dead node appears to have none. Its address is listed until it is
+// decommissioned.
 func (d *cockroachDB) membership() string {
 	d.move()
 	var out strings.Builder
@@ -201,7 +199,6 @@ func (d *cockroachDB) membership() string {
 	return out.String()
 }
 
-// stores prints how full the disks of the nodes are.
 func (d *cockroachDB) stores() string {
 	const capacity = 100e9
 	used := capacity / 10

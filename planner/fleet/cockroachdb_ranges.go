@@ -8,16 +8,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// placement is how the voters of the ranges follow nodes that join in other regions. That takes as long as a node takes to leave.
+// placement tracks how voters move to nodes that join in other regions. That takes as long as a decommission.
 type placement struct {
-	placed   time.Duration // for how long they have been moving
-	placedAt time.Time     // until when that is counted
+	placed   time.Duration
+	placedAt time.Time // progress is counted up to this time
 }
 
-// systemVoters is how many voters the database's own ranges have.
 const systemVoters = 5
 
-// hasPlaces tells whether the nodes can hold every range so that it needs no single region.
+// hasPlaces reports whether the nodes can hold every range so that no range depends on a single region.
 func (d *cockroachDB) hasPlaces() bool {
 	var layout regions.Layout
 	for _, e := range d.roll.present() {
@@ -26,7 +25,7 @@ func (d *cockroachDB) hasPlaces() bool {
 	return layout.HasPlacesFor(systemVoters) && layout.HasPlacesFor(max(d.voters, freshVoters))
 }
 
-// unplaced is how many ranges would lose their quorum with one region. They move from when it is first seen that they can.
+// unplaced counts the ranges that would lose their quorum with one region. Rebalancing starts at the first call that finds it possible.
 func (d *cockroachDB) unplaced() int {
 	if !d.hasPlaces() {
 		d.placement = placement{}
@@ -39,7 +38,6 @@ func (d *cockroachDB) unplaced() int {
 	return d.holds(&entry{handed: d.placed})
 }
 
-// countUnplaced answers the question for these ranges.
 func (d *cockroachDB) countUnplaced() rollout.ExecResult {
 	return rows("ranges", strconv.Itoa(d.unplaced()))
 }

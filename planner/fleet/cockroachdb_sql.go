@@ -14,12 +14,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// settings are what the played database was told by SQL.
+// settings holds the settings that were changed through SQL.
 type settings struct {
-	voters  int    // of all data without a rule of its own; 0: as in a new database
-	version string // of the data
+	voters  int    // of the default zone configuration; 0 means defaultVoters
+	version string // the data version
 	drains  string // server.shutdown.drain_wait
-	kept    string // the version at which it is kept; empty: it follows the replicas
+	kept    string // cluster.preserve_downgrade_option
 	byHand  bool   // cluster.auto_upgrade.enabled is false
 	silent  bool   // diagnostics.reporting.enabled is false, and the licence needs it
 
@@ -29,7 +29,7 @@ type settings struct {
 // unknownStatement starts the error for a statement that the simulator does not implement.
 const unknownStatement = "ERROR: unknown statement: "
 
-// freshVoters is how many voters the data of a new database has.
+// freshVoters is the replication factor of a new database.
 const freshVoters = 3
 
 var (
@@ -38,14 +38,13 @@ var (
 	setKept   = regexp.MustCompile(`^SET CLUSTER SETTING cluster\.preserve_downgrade_option = '([0-9.]+)'$`)
 )
 
-// changes tells whether a command initialises or changes the database, and does not only read.
 func (d *cockroachDB) changes(argv []string) bool {
 	text := strings.Join(argv, " ") + " "
 	words := []string{" init ", " decommission ", " recommission ", "=ALTER ", "=SET ", "=RESET "}
 	return !slices.Contains(argv, "--dry-run") && slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }
 
-// printVoters prints the voters, which are known once there is a database.
+// printVoters returns false until the database is initialised.
 func (d *cockroachDB) printVoters(argv []string) (stdout string, known bool) {
 	if !d.initialised {
 		return "", false
@@ -53,7 +52,6 @@ func (d *cockroachDB) printVoters(argv []string) (stdout string, known bool) {
 	return d.sql(regions.ReplicaID{}, argv).Stdout, true
 }
 
-// sql answers a statement.
 func (d *cockroachDB) sql(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	_, statement, _ := strings.Cut(argv[len(argv)-1], "--execute=")
 	if m := setVoters.FindStringSubmatch(statement); m != nil {
@@ -81,12 +79,11 @@ func (d *cockroachDB) sql(id regions.ReplicaID, argv []string) rollout.ExecResul
 	return d.fixed(id, statement)
 }
 
-// rows is a result with these lines.
 func rows(lines ...string) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: strings.Join(lines, "\n") + "\n"}
 }
 
-// fixed answers a statement that has no values in it.
+// fixed runs a statement that has no variable parts.
 func (d *cockroachDB) fixed(id regions.ReplicaID, statement string) rollout.ExecResult {
 	switch statement {
 	case "SHOW CLUSTER SETTING cluster.auto_upgrade.enabled":
@@ -117,7 +114,7 @@ func (d *cockroachDB) fixed(id regions.ReplicaID, statement string) rollout.Exec
 	return rollout.ExecResult{Stderr: unknownStatement + statement, ExitCode: 1}
 }
 
-// finalize gives the data a version, which all replicas must run.
+// finalize sets the data version, which all replicas must already run.
 func (d *cockroachDB) finalize(version string) rollout.ExecResult {
 	if d.kept != "" || version != d.replicaVersion() {
 		return rollout.ExecResult{Stderr: "ERROR: cannot upgrade to " + version, ExitCode: 1}
@@ -126,7 +123,7 @@ func (d *cockroachDB) finalize(version string) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: "SET CLUSTER SETTING\n"}
 }
 
-// switchedOff is a boolean setting as the database prints it.
+// switchedOff prints a boolean setting as the database does.
 func switchedOff(off bool) string {
 	if off {
 		return "f"
@@ -134,7 +131,7 @@ func switchedOff(off bool) string {
 	return "t"
 }
 
-// dataVersion follows the version that all replicas run, unless something keeps it.
+// dataVersion follows the binary version of the replicas, unless it is pinned or automatic finalization is off.
 func (d *cockroachDB) dataVersion() string {
 	common := d.replicaVersion()
 	if common != "" && d.kept == "" && (d.version == "" || !d.byHand && !d.silent) {
@@ -143,7 +140,7 @@ func (d *cockroachDB) dataVersion() string {
 	return d.version
 }
 
-// replicaVersion is the version that all replicas run; empty where they differ.
+// replicaVersion returns "" if the replicas run different versions.
 func (d *cockroachDB) replicaVersion() string {
 	common := ""
 	for _, name := range d.inhabited() {

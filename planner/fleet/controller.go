@@ -13,15 +13,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// spec is what is wanted of a set; generation counts its changes.
 type spec struct {
 	generation          int64
 	replicas, partition int
 	template            map[string]any
 }
 
-// set is a StatefulSet and the state of its controller, which sees the set later
-// than it is written, and acts on what it has seen.
+// set is a StatefulSet and the state of its controller, which observes each write after a delay.
 type set struct {
 	*cluster
 	setName, uid    string
@@ -30,16 +28,16 @@ type set struct {
 	seen            spec // the controller's cache
 	version         int
 	rolloutOwned    bool
-	released        bool // the partition has no owner
+	released        bool // no field manager owns the partition
 	observed        int64
 	current, update string
 	ready, avail    int
 	revisions       []regions.Revision
 	syncing         bool
-	lastWriter      string // the run that wrote it last
+	lastWriter      string // the ID of the run that wrote it last
 	lastWritten     time.Time
-	writers         []regions.FieldConflict // others who wrote in the template
-	epoch           int                     // of the last run that marked it
+	writers         []regions.FieldConflict // other managers of fields in the pod template
+	epoch           int                     // the lock epoch of the last run that fenced it
 }
 
 func (s *set) podName(ordinal int) string { return s.setName + "-" + strconv.Itoa(ordinal) }
@@ -67,7 +65,7 @@ func (s *set) state() regions.StatefulSetState {
 	}
 }
 
-// write changes the spec; the controller hears of it later.
+// write changes the spec. The controller observes the change after a delay.
 func (s *set) write(change func(*spec)) {
 	before := s.spec
 	change(&s.spec)
@@ -85,7 +83,6 @@ func (s *set) write(change func(*spec)) {
 	})
 }
 
-// poke makes the controller look at its set soon.
 func (s *set) poke() {
 	if s.syncing || s.seen.generation == 0 {
 		return
@@ -97,8 +94,7 @@ func (s *set) poke() {
 	})
 }
 
-// sync is one round of the controller: Kubernetes v1.37
-// pkg/controller/statefulset/stateful_set_control.go, updateStatefulSet.
+// sync is one reconciliation (Kubernetes v1.37, pkg/controller/statefulset/stateful_set_control.go, updateStatefulSet).
 func (s *set) sync() {
 	if s.sets[s.setName] != s {
 		return // it was deleted
@@ -118,8 +114,7 @@ func (s *set) sync() {
 	s.report()
 }
 
-// revisionFor finds or makes the ControllerRevision of a template; an equal one
-// becomes the newest again.
+// revisionFor finds or creates the ControllerRevision of a template. An existing one becomes the newest again.
 func (s *set) revisionFor(template map[string]any) string {
 	newest := int64(len(s.revisions))
 	for _, r := range s.revisions {
@@ -139,8 +134,7 @@ func (s *set) revisionFor(template map[string]any) string {
 	return name
 }
 
-// replicate makes missing pods. Under OrderedReady it returns false while a pod is not running and available: then
-// nothing else may happen.
+// replicate returns false under OrderedReady while a pod is not available, which blocks all other actions.
 func (s *set) replicate() bool {
 	for i := range s.seen.replicas {
 		p := s.pods[s.podName(i)]
@@ -176,7 +170,7 @@ func (s *set) available(p *pod) bool {
 
 func (s *set) unavailable(p *pod) bool { return p == nil || p.terminating || !s.available(p) }
 
-// outdated are the pods that the controller may delete, highest ordinal first.
+// outdated returns the pods that the controller may delete, highest ordinal first.
 func (s *set) outdated(from int) []*pod {
 	var out []*pod
 	for i := s.seen.replicas - 1; i >= from; i-- {
@@ -187,8 +181,8 @@ func (s *set) outdated(from int) []*pod {
 	return out
 }
 
-// roll deletes outdated pods as far as the budget of one unavailable pod allows. A strict controller also counts pods
-// of a Parallel set that cannot start, and so never replaces them (kubernetes/kubernetes#137409).
+// roll deletes outdated pods within a budget of one unavailable pod. A strict controller also counts pods of a Parallel StatefulSet that
+// cannot start, and so never replaces them (kubernetes/kubernetes#137409).
 func (s *set) roll() {
 	if s.opts.gateOff {
 		s.rollOne()
@@ -212,8 +206,8 @@ func (s *set) roll() {
 	}
 }
 
-// rollOne does what controllers do without MaxUnavailableStatefulSet: it deletes the highest pod that is not at the
-// update revision, unless one above it is unavailable.
+// rollOne is the behaviour without MaxUnavailableStatefulSet: it deletes the highest pod that is not at the update revision, unless a
+// higher one is unavailable.
 func (s *set) rollOne() {
 	for i := s.seen.replicas - 1; i >= s.seen.partition; i-- {
 		p := s.pods[s.podName(i)]
@@ -227,7 +221,7 @@ func (s *set) rollOne() {
 	}
 }
 
-// report writes the status. An update is complete once every replica is updated and ready.
+// report makes the update revision current once every replica is updated and ready.
 func (s *set) report() {
 	before := s.state()
 	s.ready, s.avail = 0, 0
@@ -256,7 +250,6 @@ func (s *set) report() {
 	}
 }
 
-// templateOf is an object's pod template.
 func templateOf(object map[string]any) map[string]any {
 	spec, _ := object["spec"].(map[string]any)
 	template, _ := spec["template"].(map[string]any)
@@ -270,13 +263,12 @@ func setObject(object, template map[string]any, replicas int) map[string]any {
 	return out
 }
 
-// ordered tells whether the set starts its pods one after the other.
 func (s *set) ordered() bool {
 	spec, _ := s.object["spec"].(map[string]any)
 	return spec["podManagementPolicy"] != "Parallel" && (s.database.initialised || !s.broughtUp)
 }
 
-// imageOf returns the image of the database's container, or of the first container if no name is known.
+// imageOf falls back to the first container if the name of the database's container is unknown.
 func (f *Fleet) imageOf(template map[string]any) string {
 	if image := planner.ImageIn(template, f.container); image != "" {
 		return image

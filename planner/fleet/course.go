@@ -8,13 +8,13 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Course is how a plan went on a model.
+// Course is the duration and the downtime of a simulated run.
 type Course struct {
 	Took   time.Duration
 	Outage time.Duration // how long the database had no quorum
 }
 
-// Course runs a plan to see how it goes.
+// Course runs a plan and measures its duration and downtime.
 func (f *Fleet) Course(ctx context.Context, in planner.Input, plan *planner.Plan) (Course, error) {
 	began := f.now()
 	f.do(f.serve)

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 )
 
-// After a crash before or after any write of a run that changes disks, the same command leads to the same disks. Unless all are asked
-// for, each kind is killed after the first of each write that touches volumes, pods or StatefulSets.
+// After a crash before or after any write of a volume change, re-running the command leads to the same volumes. Outside exhaustive mode,
+// each case crashes only after the first write of each kind to a PVC, pod or StatefulSet.
 func TestCrashWhileDisksChange(t *testing.T) {
 	t.Parallel()
 	begin := func(f *fleet, k kind) *command { return k.begins(f, "killed") }
@@ -33,7 +33,6 @@ func TestCrashWhileDisksChange(t *testing.T) {
 	}
 }
 
-// The same holds for saved plans.
 func TestSavedCrashWhileDisksChange(t *testing.T) {
 	t.Parallel()
 	kinds := diskKinds()[:1]
@@ -43,8 +42,8 @@ func TestSavedCrashWhileDisksChange(t *testing.T) {
 	eachSavedCrash(t, kinds, 61, []fault{crashAfter}, goOnOnce)
 }
 
-// resizes is an apply from one topology to another, in which so many replicas are taken down. One whose pod is back before its
-// volume was detached goes once more.
+// resizes is an apply from one topology to another that restarts the given number of replicas. A replica whose pod returns before its
+// volume is detached restarts once more.
 func resizes(name string, grows growth, from, to wanted, restarts int) kind {
 	return kind{name: name, wanted: to, prepared: func(f *fleet) {
 		f.opts.sized, f.opts.grows = true, grows
@@ -58,13 +57,13 @@ func resizes(name string, grows growth, from, to wanted, restarts int) kind {
 	}}
 }
 
-// by lets another command than a plain apply lead there.
+// by replaces the default apply with another command.
 func (k kind) by(prepare func(*fleet, wanted, string) *command) kind {
 	k.command = func(f *fleet, id string) *command { return prepare(f, k.wanted, id) }
 	return k
 }
 
-// movesAll is `quorate replace --all`, after --new-disks.
+// movesAll is `quorate replace --all` after `quorate apply --new-volumes-only`.
 func movesAll(name string, w wanted) kind {
 	fast := w.onClass("fast")
 	k := resizes(name, whileMounted, w, fast, 0).then(func(f *fleet) { f.must(f.newDisks(fast, "templates")) }).by((*fleet).moveAll)

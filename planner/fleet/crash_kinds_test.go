@@ -8,16 +8,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// kind is one command to be interrupted: what was true before it, and what it wants.
+// kind is a command under test, with its initial state and its target topology.
 type kind struct {
 	name     string
 	prepared func(*fleet)
 	wanted   wanted
-	// command makes the run to be interrupted, and the one that goes on; nil: an apply of what is wanted.
+	// command prepares both the run that crashes and the re-run. If nil, they apply the target.
 	command func(f *fleet, id string) *command
-	// after is what has to happen before everything is settled, such as the return of a region; nil: nothing.
+	// after is an optional event that convergence depends on, such as the recovery of a region.
 	after func(*fleet)
-	// end checks the state in which the command ends; nil: the state after an apply of what is wanted.
+	// end checks the final state. If nil, the deployment must have converged to the target.
 	end func(*fleet)
 }
 
@@ -38,7 +38,7 @@ func (k kind) ends(f *fleet) {
 	f.settled(k.wanted)
 }
 
-// The fleet is the smallest that survives a region, so that there are few writes to try.
+// kinds use the smallest deployments that tolerate the loss of a region, to limit the number of crash points.
 func kinds() []kind {
 	small := func(image string) wanted {
 		w := want(image)
@@ -66,7 +66,7 @@ func kinds() []kind {
 	}
 }
 
-// moreKinds are rollbacks, and runs while a region is lost with its replicas, or only its API server is silent.
+// moreKinds are rollbacks, and runs while a whole region or only its API server is unreachable.
 func moreKinds() []kind {
 	one, two := want(imageOne), want(imageTwo)
 	one.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
@@ -107,8 +107,7 @@ func moreKinds() []kind {
 	}
 }
 
-// otherKinds are commands that bring nothing new to the replicas: certificates, regions that go and come back, drills,
-// and destroying everything.
+// otherKinds cover drills, volume deletion, quota increases, certificate rotation, evacuation, restart and destroy.
 func otherKinds() []kind {
 	out := append(append(drillKinds(), discardKinds()...), quotaKinds()...)
 	secure, plain := map[string]wanted{"": secured(inFives(imageOne))}, map[string]wanted{"": inFives(imageOne)}
@@ -159,7 +158,7 @@ func otherKinds() []kind {
 	return out
 }
 
-// restartKind is `quorate restart`. Each replica restarts once, whoever dies meanwhile.
+// restartKind is `quorate restart`. Each replica restarts once, wherever the run crashes.
 func restartKind(name string, w wanted) kind {
 	before := map[*fleet]map[regions.ReplicaID]string{}
 	var mu sync.Mutex
@@ -181,14 +180,14 @@ func restartKind(name string, w wanted) kind {
 	}}
 }
 
-// inFives is a database with as few replicas as survive the loss of a region.
+// inFives returns the smallest CockroachDB topology (2+2+1) that tolerates the loss of a region.
 func inFives(image string) wanted {
 	w := want(image)
 	w.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
 	return w
 }
 
-// rotates prepares `quorate certs rotate`. If a killed run had come to its end, that does nothing more.
+// rotates prepares `quorate certs rotate`, or an empty plan if the crashed run had already finished.
 func (f *fleet) rotates(w wanted, id string, rotation planner.Rotation) *command {
 	f.t.Helper()
 	in := f.rotation(w, id, "")
@@ -202,7 +201,7 @@ func (f *fleet) rotates(w wanted, id string, rotation planner.Rotation) *command
 	return f.command(in, &planner.Plan{}, id)
 }
 
-// rotated checks that nothing is left to do, and that all replicas trust one another.
+// rotated checks that the plan is empty and that all replicas trust each other.
 func (f *fleet) rotated(w wanted) {
 	f.t.Helper()
 	if plan := planner.Build(f.rotation(w, "later", "")); !plan.Empty() {
@@ -212,7 +211,7 @@ func (f *fleet) rotated(w wanted) {
 	f.recordsTrust()
 }
 
-// destroyed checks that nothing is left except for the volumes of a database that comes back.
+// destroyed checks that nothing remains but the PVCs, unless the data was deleted too, and that an apply restores the database from them.
 func (f *fleet) destroyed(w wanted, data bool) {
 	f.t.Helper()
 	pods, claims, records, objects := f.left()
@@ -225,8 +224,7 @@ func (f *fleet) destroyed(w wanted, data bool) {
 	}
 }
 
-// drillKinds are drills. Another one begins only when all is well again. If one was killed, an apply takes care of
-// that.
+// drillKinds are drills. A drill requires a healthy deployment, so after a crash the re-run first restores the region and applies.
 func drillKinds() []kind {
 	w := inFives(imageOne)
 	w.soak = "1m"
@@ -234,7 +232,7 @@ func drillKinds() []kind {
 		return func(f *fleet, id string) *command {
 			if id == "again" {
 				time.Sleep(2 * faultPatience)
-				f.must(f.restore(w, "r-east", "back")) // which has left in good order, or is there
+				f.must(f.restore(w, "r-east", "back")) // a no-op unless the region was evacuated
 				f.lookedAt(w)
 			}
 			return prepare(f, id)
@@ -254,8 +252,8 @@ func drillKinds() []kind {
 	}
 }
 
-// lookedAt applies what is there already. That has to check replicas that a dead run has taken away and that nobody has
-// seen healthy since.
+// lookedAt applies the unchanged topology. That run must check the health of replicas that a crashed run restarted without verifying
+// them.
 func (f *fleet) lookedAt(w wanted) {
 	f.t.Helper()
 	f.mustApply(w, "look")

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// After a crash before or after any write of a run that changes members, the same command leads to the same members and disks. Unless
-// all are asked for, each kind is killed at two of the writes that move members, and the kinds take turns with these.
+// After a crash before or after any write of a membership change, re-running the command leads to the same members and volumes. Outside
+// exhaustive mode, each case crashes at two kinds of write, which rotate between the cases.
 func TestCrashWhileMembersChange(t *testing.T) {
 	t.Parallel()
 	begin := func(f *fleet, k kind) *command { return k.begins(f, "killed") }
@@ -35,7 +35,7 @@ func TestCrashWhileMembersChange(t *testing.T) {
 	}
 }
 
-// change is an apply from one topology to another, after which so many disks are kept and nobody was restarted.
+// change is an apply from one topology to another that retains the given number of PVCs and restarts no replica.
 func change(name string, from, to wanted, kept int) kind {
 	return kind{name: name, wanted: to, prepared: func(f *fleet) { f.mustApply(from, "install") }, end: func(f *fleet) {
 		f.regrouped(to, kept)
@@ -43,14 +43,13 @@ func change(name string, from, to wanted, kept int) kind {
 	}}
 }
 
-// then lets something more happen before the command begins.
 func (k kind) then(more func(*fleet)) kind {
 	first := k.prepared
 	k.prepared = func(f *fleet) { first(f); more(f) }
 	return k
 }
 
-// replacing is `quorate replace`. Whoever sees that the killed run had come to its end does not ask for one more disk.
+// replacing is `quorate replace`. If the crashed run had already finished, the re-run is an apply, so the volume is replaced only once.
 func replacing(name string, w wanted, id regions.ReplicaID, kept int) kind {
 	k := change(name, w, w, kept)
 	k.end = func(f *fleet) { f.regrouped(w, kept); f.undisturbed(id) }
@@ -84,7 +83,7 @@ func memberKinds() []kind {
 	return append(out, rareMemberKinds()...)
 }
 
-// rareMemberKinds are made of the same steps as the others.
+// rareMemberKinds use the same steps as the other membership cases.
 func rareMemberKinds() []kind {
 	three, five, east := threeMembers(), fiveMembers(), bankIn("east", 0)
 	south := three.and(addSouth)

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// spreadKinds are the ways from one cluster to three regions.
+// spreadKinds expand a database from one cluster to three regions.
 func spreadKinds() []kind {
 	var out []kind
 	for _, name := range []string{"etcd 3 to 1+1+1", "nodes 5 to 3+3+3"} {
@@ -18,20 +18,18 @@ func spreadKinds() []kind {
 	return out
 }
 
-// After a crash at any write the same command goes on, without a journal, and no replica restarts twice.
+// After a crash at any write, a re-run resumes without the journal and restarts no replica twice.
 func TestCrashWhileSpreading(t *testing.T) {
 	t.Parallel()
 	begin := func(f *fleet, k kind) *command { return k.begins(f, "killed") }
 	eachCrash(t, spreadKinds(), 97, []fault{crashBefore, crashAfter}, begin, func(f *fleet, k kind) { f.must(k.begins(f, "again")) })
 }
 
-// So does the same saved plan.
 func TestSavedCrashWhileSpreading(t *testing.T) {
 	t.Parallel()
 	eachSavedCrash(t, spreadKinds(), 97, []fault{crashAfter}, goOnOnce)
 }
 
-// A saved plan is rehearsed from what it found.
 func TestSavedSpreadIsRehearsed(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.adopts(w.from)

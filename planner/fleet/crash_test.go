@@ -12,18 +12,17 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// withoutLooks is a database whose health nothing asks about, without a soak: whether its replicas are ready is all
-// that can be checked.
+// withoutLooks removes the database health check and the soak, so that a run can check only pod readiness.
 func withoutLooks(w wanted) wanted {
 	w.soak = "0s"
 	w.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
 	return w
 }
 
-// thorough tells whether to try every crash point and many histories, as `make soak` does.
+// thorough reports whether to test every crash point and many random histories, as `make soak` does.
 func thorough() bool { return os.Getenv("QUORATE_SEEDS") != "" }
 
-// figure tells what was tried, and writes it into the file that QUORATE_FIGURES names, for `make soak`.
+// figure logs how much a test covered, and appends it to the file named by QUORATE_FIGURES for `make soak`.
 func figure(t *testing.T, format string, args ...any) {
 	t.Helper()
 	t.Logf(format, args...)
@@ -44,7 +43,7 @@ func figure(t *testing.T, format string, args ...any) {
 	}
 }
 
-// every is the distance between the crash points that are tried; sampled is that of a usual test.
+// every returns the distance between tested crash points: 1 in exhaustive mode, otherwise sampled.
 func every(sampled int) int {
 	if thorough() {
 		return 1
@@ -61,13 +60,13 @@ func upTo(n int) []int {
 	return numbers
 }
 
-// crashPoint is the n-th write of a kind, from 1; without a kind, of any.
+// crashPoint is the nth write of kind op, counting from 1. An empty op matches every write.
 type crashPoint struct {
 	op  string
 	nth int
 }
 
-// at returns the fault of a run that is killed at this point.
+// at returns a fault hook that injects f at this point.
 func (p crashPoint) at(f fault) func(string, int) fault {
 	seen := 0
 	return func(op string, _ int) fault {
@@ -81,7 +80,7 @@ func (p crashPoint) at(f fault) func(string, int) fault {
 	}
 }
 
-// recorder keeps the kinds of a run's writes, in order.
+// recorder records the kinds of a run's writes, in order.
 type recorder []string
 
 func (r *recorder) fault(op string, _ int) fault {
@@ -89,9 +88,8 @@ func (r *recorder) fault(op string, _ int) fault {
 	return fine
 }
 
-// points returns where runs with these writes are killed: at all of them if that is asked for. Otherwise it is one in
-// so many, and the first of every kind, or the last for a crash after the write. Renewals depend on time and not on
-// what is done, so one of them is enough.
+// points returns every write in exhaustive mode. Otherwise it returns one write per stride, plus the first of each kind (the last, for a
+// crash after the write). Lease renewals depend only on time, so one is enough.
 func (r recorder) points(f fault, distance int) []crashPoint {
 	var out []crashPoint
 	count, total := map[string]int{}, map[string]int{}
@@ -111,7 +109,7 @@ func (r recorder) points(f fault, distance int) []crashPoint {
 	return out
 }
 
-// After a crash before or after any write, the same command leads to the same state.
+// After a crash before or after any write, re-running the command leads to the same state.
 func TestCrashAtEveryWrite(t *testing.T) {
 	eachCrash(t, slices.Concat(kinds(), moreKinds(), otherKinds()), 23, []fault{crashBefore, crashAfter}, func(f *fleet, k kind) *command {
 		return k.begins(f, "killed")
@@ -123,7 +121,7 @@ func TestCrashAtEveryWrite(t *testing.T) {
 		})
 }
 
-// eachCrash kills a command of every kind at its crash points, goes on, and checks where that leads.
+// eachCrash crashes each case at its crash points, resumes it and checks the final state.
 func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin func(*fleet, kind) *command, goOn func(*fleet, kind)) {
 	wide := sampling.Wide(t)
 	for n, k := range kinds {
@@ -165,18 +163,18 @@ func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin f
 	}
 }
 
-// crash is a command that is killed, and what follows it.
+// crash is a command that crashes, and the way to resume it.
 type crash struct {
 	kind
 	begin func(*fleet, kind) *command
 	goOn  func(*fleet, kind)
-	// usual is what an uninterrupted command waits for, and for how long it saw each. The run that goes on has to see
-	// the rest of it.
+	// usual holds the conditions that an uninterrupted run verifies, and for how long. The crashed run and the re-run together must
+	// verify the same.
 	usual map[string]time.Duration
 }
 
-// run runs the command under a fault. If that killed it, what follows leads to the state in which the command would
-// have ended. It returns false if the command ended before the fault.
+// run runs the command with a fault hook. If the run crashes, it resumes it and checks the final state. It returns false if the run
+// finished before the fault.
 func (c *crash) run(t *testing.T, seed uint64, f func(string, int) fault) (reached bool) {
 	t.Helper()
 	opts := defaults()
@@ -213,8 +211,8 @@ func (c *crash) run(t *testing.T, seed uint64, f func(string, int) fault) (reach
 	return reached
 }
 
-// owesNothing checks that no cluster with replicas has on record that they still have to be checked, if there is a way
-// to do so. It runs under the lock.
+// owesNothing checks that no reachable cluster with replicas still records them as unverified, if the profile has a health check. The
+// caller must hold the mutex.
 func (f *fleet) owesNothing() {
 	f.t.Helper()
 	if !f.hasGate {

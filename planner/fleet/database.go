@@ -10,35 +10,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// database is what all played databases have in common: one database over all clusters, with its state on the replicas'
-// disks.
+// database is the state that all simulated databases share: one database across all clusters, stored on the replicas' volumes.
 type database struct {
 	*Fleet
-	id          string // its own cluster ID
+	id          string // the database's own cluster ID
 	initialised bool
 	inits       int
 	members     map[regions.ReplicaID]*member
-	roll        roll                       // empty for a database that does not know its members by IDs
-	destroyed   bool                       // a run has erased some of its disks
+	roll        roll                       // empty for a database without member IDs
+	destroyed   bool                       // a run has deleted some of its volumes
 	published   map[string]string          // name → address
-	refused     map[regions.ReplicaID]bool // replicas in which nobody may run a command
-	cut         map[regions.ReplicaID]bool // members that no other member reaches, although they are ready
+	refused     map[regions.ReplicaID]bool // replicas in which exec fails
+	cut         map[regions.ReplicaID]bool // ready replicas that no other member can reach
 }
 
-// member is one node of the database.
+// member is the database's view of one replica.
 type member struct {
 	up       bool
-	emptied  bool // it lost its disk, and has not got its data back
+	emptied  bool // it lost its volume and has not been re-replicated yet
 	troubles []trouble
 }
 
-// trouble is a time in which ranges were under-replicated because of a member.
+// trouble is open-ended while to is zero.
 type trouble struct{ from, to time.Time }
 
-// figuresAge is how old the figures may be that a database reports about its members.
+// figuresAge is the maximum age of the metrics that a database reports about its members.
 const figuresAge = 10 * time.Second
 
-// underReplicated returns the members because of which ranges were under-replicated at a moment.
+// underReplicated returns the replicas that caused ranges to be under-replicated at a given time.
 func (d *database) underReplicated(at time.Time) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for id, m := range d.members {
@@ -61,7 +60,7 @@ func (d *database) upCount() int {
 	return n
 }
 
-// upIDs returns the members that are up: first those of the topology, in its order.
+// upIDs returns the topology's replicas first, in its order.
 func (d *database) upIDs() []regions.ReplicaID {
 	var out, others []regions.ReplicaID
 	for _, r := range d.topology.Replicas() {
@@ -81,12 +80,12 @@ func (d *database) upIDs() []regions.ReplicaID {
 	return append(out, others...)
 }
 
-// reached returns the members that are up and that the others reach.
+// reached returns the replicas that are up and not partitioned.
 func (d *database) reached() []regions.ReplicaID {
 	return slices.DeleteFunc(d.upIDs(), func(id regions.ReplicaID) bool { return d.cut[id] })
 }
 
-// lacks is what a drill has cut a replica off from.
+// lacks returns what a drill blocks a replica from reaching.
 func (d *database) lacks(id regions.ReplicaID) planner.Fault {
 	if failure := d.clusters[id.Cluster].failure; failure != nil {
 		return failure.lacks
@@ -94,8 +93,8 @@ func (d *database) lacks(id regions.ReplicaID) planner.Fault {
 	return ""
 }
 
-// reaches tells whether a command in a replica can open its connection: to the API server of its cluster if it names
-// that, otherwise to a replica of another region.
+// reaches reports whether a command in a replica can connect to its cluster's API server, if it names that, or else to a replica in
+// another region.
 func (d *database) reaches(id regions.ReplicaID, argv []string) bool {
 	if strings.Contains(strings.Join(argv, " "), "kubernetes.default.svc") {
 		return d.lacks(id) != planner.FaultAPI
@@ -115,7 +114,7 @@ func (d *database) initialise(id regions.ReplicaID) {
 		c := d.clusters[r.ID.Cluster]
 		p := c.pods[r.ID.Pod()]
 		if p != nil && p.terminating && d.since(p.taken) <= 3*maxLatency {
-			continue // somebody took it while the command was on its way: a run cannot know that
+			continue // deleted while the command was in flight, which a run cannot know
 		}
 		if p == nil || p.phase != "Running" || p.terminating {
 			d.violation("the database was initialised while %s was not running", r.ID)
@@ -134,7 +133,6 @@ func (d *database) initialise(id regions.ReplicaID) {
 	}
 }
 
-// timedOut is what clients print that get no answer.
 func timedOut() rollout.ExecResult {
 	return rollout.ExecResult{Stderr: "Error: context deadline exceeded", ExitCode: 1}
 }

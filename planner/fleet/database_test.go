@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestDatabasesHaveProfiles: a name without a profile would silently have its database played as generic.
+// If a fake is registered under a name that is not a profile, its database is silently simulated as generic.
 func TestDatabasesHaveProfiles(t *testing.T) {
 	t.Parallel()
 	for name := range databases() {
@@ -18,19 +18,19 @@ func TestDatabasesHaveProfiles(t *testing.T) {
 	}
 }
 
-// etcd is the played database; nil if it is another one.
+// etcd returns the simulated database, or nil if it is not etcd.
 func (f *fleet) etcd() *etcd {
 	played, _ := f.played.(*etcd)
 	return played
 }
 
-// cockroachDB is the played database; nil if it is another one.
+// cockroachDB returns the simulated database, or nil if it is not CockroachDB.
 func (f *fleet) cockroachDB() *cockroachDB {
 	played, _ := f.played.(*cockroachDB)
 	return played
 }
 
-// leader is the replica that leads; the zero value if there is none.
+// leader returns the zero value if there is no leader.
 func (f *fleet) leader() regions.ReplicaID {
 	if played := f.etcd(); played != nil {
 		return played.leader

@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// reclaimTime is how long the provisioner takes to delete a volume whose claim is gone.
+// reclaimTime is how long the provisioner takes to delete a PV whose PVC is gone.
 const reclaimTime = 5 * time.Second
 
-// disposalPort deletes disks that were given up, write by write as on a cluster.
+// disposalPort deletes retained volumes with the same sequence of writes as on a real cluster.
 type disposalPort struct{ *run }
 
 func (p disposalPort) Discard(ctx context.Context, cluster string, disk regions.GivenUp) (remains regions.Remains, err error) {
@@ -46,7 +46,7 @@ func (p disposalPort) Discard(ctx context.Context, cluster string, disk regions.
 	return remains, nil
 }
 
-// claimOf returns exactly the disk's claim, of a replica or kept; nil if it is gone.
+// claimOf returns the PVC with the disk's name and UID, retained or not, or nil.
 func claimOf(c *cluster, disk regions.GivenUp) *claim {
 	for _, found := range []*claim{c.claims[disk.Claim], c.keptClaims[disk.Claim]} {
 		if found != nil && found.uid == disk.UID {
@@ -56,7 +56,7 @@ func claimOf(c *cluster, disk regions.GivenUp) *claim {
 	return nil
 }
 
-// volumeOf returns the disk's volume if that belongs to it, or was retained for it and has no PVC.
+// volumeOf returns the disk's PV if it is bound to the disk's PVC, or was retained for it and has no PVC.
 func volumeOf(c *cluster, disk regions.GivenUp) *volume {
 	v := c.volumes[disk.Volume]
 	if v == nil || v.claimUID == disk.UID {
@@ -68,7 +68,6 @@ func volumeOf(c *cluster, disk regions.GivenUp) *volume {
 	return nil
 }
 
-// reclaim gives a volume its former reclaim policy back.
 func (p disposalPort) reclaim(c *cluster, disk regions.GivenUp) error {
 	if c.volumesDenied {
 		return errVolumesDenied(disk.Volume)
@@ -110,7 +109,7 @@ func (p disposalPort) deleteClaim(c *cluster, disk regions.GivenUp) error {
 	return nil
 }
 
-// provisionerDeletes deletes a volume without a claim after a while, unless it is retained.
+// provisionerDeletes deletes a released PV after a delay, unless its reclaim policy is Retain.
 func provisionerDeletes(c *cluster, v *volume) {
 	c.after(reclaimTime, func() { c.unbind(&claim{volume: v}) })
 }

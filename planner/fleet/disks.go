@@ -9,42 +9,41 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// storage is the part of a cluster that provides and reclaims disks.
+// storage is the part of a cluster that provisions and reclaims volumes.
 type storage struct{ *cluster }
 
-// claim is a PersistentVolumeClaim.
 type claim struct {
 	uid     string
 	volume  *volume
 	replica regions.ReplicaID
-	// size is what it asks for, and capacity what its file system has; both are empty if its set has no volume templates.
+	// size is the storage request, and capacity the size of the file system. Both are empty if the StatefulSet has no
+	// volumeClaimTemplates.
 	size, capacity, class string
 	resize                regions.Resize
-	requests              int // how often it has asked for another size
+	requests              int
 }
 
-// volume is a PersistentVolume, and what is written on its disk.
+// volume is a PersistentVolume and the data on it.
 type volume struct {
 	name    string
-	reclaim string // what becomes of it once its claim is gone
-	// claimName and claimUID are its claimRef. The UID is empty while it waits for a claim with that name.
+	reclaim string
+	// claimName and claimUID are the claimRef. The UID is empty until a PVC with that name binds.
 	claimName, claimUID string
-	size                string          // as its claim was given up
-	former              string          // its reclaim policy before a run retained it
-	givenUp             regions.GivenUp // what that run noted on it
-	gone                bool            // it was deleted; a claim that still names it is Lost
-	nodeGone            string          // the node to which it is tied, which is gone
-	damaged             bool            // no process starts with it
-	full                bool            // no process starts with it until it has grown
-	abandoned           bool            // its namespace was deleted, and the state ConfigMap with it
-	retired             bool            // a run has let its replica go
-	data                *entry          // the member whose data is on it; nil: it is empty
+	size                string          // the capacity when it was retained
+	former              string          // the reclaim policy before a run retained it
+	givenUp             regions.GivenUp // the annotation written by that run
+	gone                bool            // a PVC that still refers to it is Lost
+	nodeGone            string          // the deleted node that it has affinity to
+	damaged             bool            // the database cannot start on it
+	full                bool            // the database cannot start on it until it is expanded
+	abandoned           bool            // the state ConfigMap was deleted with the namespace
+	retired             bool            // a run has removed or replaced its replica
+	data                *entry          // the member whose data it holds; nil if it is empty
 }
 
-// reclaimDelete is the policy of the model's storage class.
+// reclaimDelete is the policy of the simulated StorageClass.
 const reclaimDelete = "Delete"
 
-// whole tells whether what was written on the disk can still be read.
 func (v *volume) whole() bool { return v != nil && !v.gone && v.nodeGone == "" && !v.damaged }
 
 func (c storage) newUID() string {
@@ -52,7 +51,7 @@ func (c storage) newUID() string {
 	return fmt.Sprintf("%s-%08x", c.uid, c.claimed)
 }
 
-// templatesOf returns the volume templates of a pool. The first is for the database's data; a set without any gets one.
+// templatesOf returns a pool's templates, or a default one if it has none. The first is for the database's data.
 func (c storage) templatesOf(pool string) []regions.VolumeTemplate {
 	if found := c.templates[pool]; len(found) > 0 {
 		return found
@@ -60,12 +59,10 @@ func (c storage) templatesOf(pool string) []regions.VolumeTemplate {
 	return []regions.VolumeTemplate{{Name: "data"}}
 }
 
-// claimName is the name of the claim with a replica's data.
 func (c storage) claimName(id regions.ReplicaID) string {
 	return c.templatesOf(id.Pool)[0].Name + "-" + id.Pod()
 }
 
-// claimsOf returns the claims that a replica has.
 func (c storage) claimsOf(id regions.ReplicaID) []*claim {
 	var out []*claim
 	for _, t := range c.templatesOf(id.Pool) {
@@ -76,7 +73,7 @@ func (c storage) claimsOf(id regions.ReplicaID) []*claim {
 	return out
 }
 
-// provide gives a replica the claims that it lacks, with empty disks, and returns the one for its data.
+// provide creates a replica's missing PVCs with empty volumes, and returns its data PVC.
 func (c storage) provide(id regions.ReplicaID) *claim {
 	for _, t := range c.templatesOf(id.Pool) {
 		if name := t.Name + "-" + id.Pod(); c.claims[name] == nil {
@@ -88,7 +85,7 @@ func (c storage) provide(id regions.ReplicaID) *claim {
 	return c.claims[c.claimName(id)]
 }
 
-// diskOf returns the disk that a pod of the replica would start with; nil if it would get a new one.
+// diskOf returns the PV that a pod of the replica would start with, or nil if it would get a new one.
 func (f crew) diskOf(id regions.ReplicaID) *volume {
 	c := f.clusters[id.Cluster]
 	if found := c.claims[c.claimName(id)]; found != nil {
@@ -97,7 +94,7 @@ func (f crew) diskOf(id regions.ReplicaID) *volume {
 	return nil
 }
 
-// unbind does what follows the end of a claim: its volume is deleted, unless it is retained.
+// unbind deletes the PV of a deleted PVC, unless its reclaim policy is Retain.
 func (c storage) unbind(ended *claim) {
 	if ended != nil && ended.volume.reclaim != regions.Retain {
 		ended.volume.gone = true
@@ -105,7 +102,7 @@ func (c storage) unbind(ended *claim) {
 	}
 }
 
-// eraseClaim ends a claim at once, of a replica or kept.
+// eraseClaim removes a PVC immediately, retained or not.
 func (c storage) eraseClaim(name string) {
 	c.unbind(c.claims[name])
 	c.unbind(c.keptClaims[name])
@@ -114,7 +111,7 @@ func (c storage) eraseClaim(name string) {
 	delete(c.going, name)
 }
 
-// eraseClaims ends all claims, as the end of their namespace does.
+// eraseClaims simulates the deletion of the namespace.
 func (c storage) eraseClaims() {
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(c.claims)), slices.Collect(maps.Keys(c.keptClaims))) {
 		c.eraseClaim(name)
@@ -124,7 +121,6 @@ func (c storage) eraseClaims() {
 	}
 }
 
-// keptDisks are the claims that keep disks which were given up.
 func (c storage) keptDisks() []regions.KeptDisk {
 	var out []regions.KeptDisk
 	for _, name := range slices.Sorted(maps.Keys(c.keptClaims)) {
@@ -137,7 +133,7 @@ func (c storage) keptDisks() []regions.KeptDisk {
 	return out
 }
 
-// lacksDisk tells whether no node can mount the pod's claim.
+// lacksDisk reports whether no node can mount the pod's PVC.
 func (p *pod) lacksDisk() bool {
 	disk := p.diskOf(p.id)
 	return disk != nil && (disk.gone || disk.nodeGone != "")

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// drilled returns a fleet on which everything is well, and the plan of a drill that loses something for five minutes.
+// drilled returns a healthy simulated deployment and the plan of a five-minute drill.
 func drilled(t *testing.T, w wanted, fault planner.Fault, loss string) (*Fleet, planner.Input, *planner.Plan) {
 	t.Helper()
 	f := New(w.topology(t), assumed)
@@ -30,7 +30,6 @@ func drilled(t *testing.T, w wanted, fault planner.Fault, loss string) (*Fleet, 
 	return f, in, plan
 }
 
-// brokenIn returns the clusters in which something is still broken.
 func (f *Fleet) brokenIn() []string {
 	var out []string
 	for _, name := range f.names() {
@@ -46,7 +45,7 @@ func (f *Fleet) passes(t *testing.T, d time.Duration) {
 	f.clock.Run(func() { f.clock.Wait(t.Context(), nil, d) })
 }
 
-// A drill breaks what it names, for as long as it says, and ends with everything as before.
+// A drill injects the specified fault for the specified duration, and then reverts it.
 func TestDrill(t *testing.T) {
 	t.Parallel()
 	for _, w := range []wanted{want(imageOne), wantEtcd(etcdOne)} {
@@ -69,7 +68,7 @@ func TestDrill(t *testing.T) {
 	}
 }
 
-// Whenever quorate dies, the clusters mend by themselves what it broke.
+// Whenever quorate crashes, the clusters revert the injected fault by themselves.
 func TestFailuresEndWithoutQuorate(t *testing.T) {
 	t.Parallel()
 	struck, runs := 0, sampling.Size(t, 16, 200)
@@ -88,7 +87,7 @@ func TestFailuresEndWithoutQuorate(t *testing.T) {
 	assert.Assert(t, struck > runs/4, "only %d failures were left for the clusters to revert", struck)
 }
 
-// If something else goes down during a drill, what the drill broke is mended at once.
+// If another replica goes down during a drill, the fault is reverted immediately.
 func TestDrillEndsWhenOthersFall(t *testing.T) {
 	t.Parallel()
 	f, in, plan := drilled(t, want(imageOne), planner.FaultStop, "r-east")
@@ -105,7 +104,7 @@ func TestDrillEndsWhenOthersFall(t *testing.T) {
 	assert.Assert(t, f.Now().Sub(began) < 5*time.Minute, "the drill took %s", f.Now().Sub(began))
 }
 
-// A failure that could not be renewed ends before its time. That must not be measured as a recovery.
+// A fault that cannot be renewed expires early. That must not be measured as a recovery.
 func TestDrillThatIsNotRenewed(t *testing.T) {
 	t.Parallel()
 	f, in, plan := drilled(t, wantEtcd(etcdOne), planner.FaultStop, "r-east")
@@ -120,8 +119,8 @@ func TestDrillThatIsNotRenewed(t *testing.T) {
 	assert.Assert(t, err != nil && strings.Contains(err.Error(), "east/bank-0"), "%v", err)
 }
 
-// A region runs on without the others, without names or without its API server, and has everything again afterwards. If
-// the cut has no effect, the drill ends early.
+// A region loses access to the other regions, to DNS or to its API server, and regains it afterwards. If the partition has no effect, the
+// drill ends early.
 func TestCuts(t *testing.T) {
 	t.Parallel()
 	for _, fault := range planner.Faults() {
@@ -155,7 +154,7 @@ func cuts(t *testing.T, fault planner.Fault) {
 			err := r.execute(t.Context(), in, plan)
 			assert.Equal(t, err == nil, enforced, "%v", err)
 			isolated := fault == planner.FaultIsolate
-			// after the replicas were restarted, once more
+			// If open connections survive the policy, the fault is reported again after the replicas restart.
 			assert.Equal(t, struck, map[bool]int{false: 1, true: 2}[f.opts.lingering && isolated])
 			assert.Equal(t, cut, map[bool]int{true: w.replicas["east"]}[enforced && isolated])
 			assert.Equal(t, lacks, map[bool]planner.Fault{true: fault}[enforced && !isolated])

@@ -8,13 +8,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// growth says when a storage driver enlarges a volume.
+// growth is when a CSI driver expands a volume.
 type growth int
 
 const (
 	whileMounted  growth = iota
-	atNextMount          // the volume grows at once, and its file system as a pod starts; nothing says so
-	whileDetached        // nothing grows while the volume is attached to a node
+	atNextMount          // the volume expands immediately, but its file system only when a pod starts; no status shows this
+	whileDetached        // only while the volume is detached
 )
 
 const (
@@ -24,16 +24,16 @@ const (
 	resizerMaxBackoff = 5 * time.Minute
 	// detachTime is how long a volume stays attached after its pod is gone.
 	detachTime = 10 * time.Second
-	// kubeletRound is the longest time until a kubelet looks at the volumes of a running pod again.
+	// kubeletRound is the longest time until a kubelet re-checks the volumes of a running pod.
 	kubeletRound = 90 * time.Second
 )
 
-// driver is the storage driver of a cluster, with the external resizer and the kubelets' part (KEP-284, KEP-1790).
+// driver simulates a cluster's CSI driver, the external-resizer and the kubelets' part of volume expansion (KEP-284, KEP-1790).
 type driver struct {
 	*cluster
 	grows   growth
-	failsAt map[string]regions.ResizeStage // by claim: ResizeFailed or ResizeInfeasible, until somebody mends that
-	largest int64                          // bytes beyond which a size is infeasible; 0: there is no limit
+	failsAt map[string]regions.ResizeStage // by PVC name: ResizeFailed or ResizeInfeasible, until the entry is removed
+	largest int64                          // larger sizes are infeasible; 0 means no limit
 
 	backoff    map[string]time.Duration // the last retry interval, by PVC UID
 	detachedAt map[regions.ReplicaID]time.Time
@@ -57,7 +57,6 @@ func (d *driver) retry(of *claim, pause time.Duration) {
 	})
 }
 
-// expand is ControllerExpandVolume.
 func (d *driver) expand(of *claim) {
 	switch stage := d.failsAt[of.volume.claimName]; {
 	case stage != "":
@@ -100,7 +99,7 @@ func (d *driver) reach(of *claim, stage regions.ResizeStage, answer string) {
 	}
 }
 
-// expandOnNode is NodeExpandVolume: the file system grows, if the volume has, and if a kubelet has it mounted.
+// expandOnNode expands the file system if the volume is already expanded and a kubelet has mounted it.
 func (d *driver) expandOnNode(of *claim) {
 	if of.resize.Stage != regions.ResizeOnNode || !d.attached(of) || d.isAway(of.replica) {
 		return
@@ -110,7 +109,7 @@ func (d *driver) expandOnNode(of *claim) {
 	d.tell()
 }
 
-// mount is what a kubelet does with the volumes of a pod before its first container starts.
+// mount does what a kubelet does before a pod's first container starts.
 func (d *driver) mount(p *pod) {
 	for _, of := range d.claimsOf(p.id) {
 		d.expandOnNode(of)
@@ -122,19 +121,19 @@ func (d *driver) attached(of *claim) bool {
 	return p != nil && p.node != nowhere
 }
 
-// admission is what has a say before a claim grows.
+// admission is the API server's validation and admission of PVC expansion.
 type admission struct {
 	*cluster
-	rigid   bool     // no StorageClass allows volumes to expand
-	quota   int64    // bytes that all claims may ask for together; 0: there is no ResourceQuota
-	classes []string // nil: they may not be read
-	denied  bool     // runs may not change claims
+	rigid   bool     // no StorageClass has allowVolumeExpansion
+	quota   int64    // the limit on total requested bytes; 0 means no ResourceQuota
+	classes []string // nil if StorageClasses may not be read
+	denied  bool     // runs may not change PVCs
 
 	noRecovery bool // before Kubernetes 1.32: a request cannot be lowered
 }
 
-// refusal is the API server's answer to a claim that asks for another size (ValidatePersistentVolumeClaimUpdate, and the admission plugins
-// PersistentVolumeClaimResize and ResourceQuota); empty: it agrees.
+// refusal returns the API server's rejection of a new size, or "" (ValidatePersistentVolumeClaimUpdate, and the admission plugins
+// PersistentVolumeClaimResize and ResourceQuota).
 func (a admission) refusal(of *claim, size string) string {
 	more := regions.Bytes(size) - regions.Bytes(of.size)
 	switch {
@@ -160,7 +159,7 @@ func (a admission) used() (bytes int64) {
 	return bytes
 }
 
-// offer is what the cluster says before these volumes grow. Each dry run stands alone.
+// offer dry-runs the expansion of each volume independently.
 func (a admission) offer(volumes []regions.Volume) regions.StorageOffer {
 	if a.silent {
 		return regions.StorageOffer{Problem: a.unreachable().Reason()}

@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// observation is what a plan is made from.
 func (c *cluster) observation(desired []map[string]any) planner.Observation {
 	if c.silent {
 		return planner.Observation{Cluster: c.name, Unreachable: c.unreachable().Reason()}
@@ -23,7 +22,7 @@ func (c *cluster) observation(desired []map[string]any) planner.Observation {
 	return o
 }
 
-// compare is the server-side dry run of an object. That of a StatefulSet is made with the size and the class that its volumes have now.
+// compare simulates a server-side dry run. A StatefulSet keeps its current volume size and StorageClass.
 func (c *cluster) compare(object map[string]any) regions.ObjectState {
 	ref := planner.RefOf(object)
 	state := regions.ObjectState{Ref: ref, After: object}
@@ -40,7 +39,7 @@ func (c *cluster) compare(object map[string]any) regions.ObjectState {
 	return state
 }
 
-// home is the namespace in which the deployment runs here; empty: it does not.
+// home returns "" if the deployment is not installed in this cluster.
 func (c *cluster) home() string {
 	for _, s := range c.sets {
 		return planner.RefOf(s.object).Namespace
@@ -48,7 +47,7 @@ func (c *cluster) home() string {
 	return ""
 }
 
-// elsewhere is what is seen in a namespace in which nothing is yet, while the deployment runs in another one.
+// elsewhere returns the state of the topology's namespace while the deployment runs in a different one.
 func (c *cluster) elsewhere(home string) planner.Observation {
 	return planner.Observation{Cluster: c.name, State: regions.ClusterState{
 		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodes(),
@@ -56,8 +55,8 @@ func (c *cluster) elsewhere(home string) planner.Observation {
 	}}
 }
 
-// rejected is the API server's answer to a change of what can never change (kubernetes, ValidateStatefulSetUpdate and
-// ValidateServiceUpdate); empty: it takes the object.
+// rejected returns the API server's rejection of a change to an immutable field, or "" (kubernetes, ValidateStatefulSetUpdate and
+// ValidateServiceUpdate).
 func rejected(ref regions.ObjectRef, live, after map[string]any) string {
 	was, _ := live["spec"].(map[string]any)
 	is, _ := regions.WithQuantitiesOf(after, live)["spec"].(map[string]any)
@@ -81,7 +80,6 @@ func rejected(ref regions.ObjectRef, live, after map[string]any) string {
 	return ""
 }
 
-// differ tells whether any of the chosen fields has another value.
 func differ(was, is map[string]any, chosen func(field string) bool) bool {
 	for _, fields := range []map[string]any{was, is} {
 		for field := range fields {

@@ -11,21 +11,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// etcd plays etcd, in which every replica votes and one leads. It begins to serve when a majority of its founders has started.
+// etcd simulates etcd, in which every replica votes and one leads. It starts serving once a majority of its initial members is up.
 type etcd struct {
 	generic
-	leader   regions.ReplicaID   // the zero value: none
-	founders []regions.ReplicaID // in the order of their names
+	leader   regions.ReplicaID   // zero if there is no leader
+	founders []regions.ReplicaID // sorted by name
 	term     int
 	electing bool
 	said     map[regions.ReplicaID]saying
-	moves    int                                    // how often leadership was moved on request
-	refuses  map[regions.ReplicaID]bool             // members that do not take leadership
-	mute     map[regions.ReplicaID]bool             // members whose client does not get an answer
-	onMove   func(to regions.ReplicaID) (fail bool) // what happens when leadership is moved
-	onSay    func(id regions.ReplicaID, leads bool) // what happens after a member said whether it leads
-	other    string                                 // the cluster ID of another database, to which one region belongs
-	sought   map[regions.ReplicaID]string           // the scheme of the URL at which the others look for a member
+	moves    int // counts successful move-leader commands
+	refuses  map[regions.ReplicaID]bool
+	mute     map[regions.ReplicaID]bool             // members in which etcdctl times out
+	onMove   func(to regions.ReplicaID) (fail bool) // test hook
+	onSay    func(id regions.ReplicaID, leads bool) // test hook
+	other    string                                 // the cluster ID that the members in cluster "west" report
+	sought   map[regions.ReplicaID]string           // the scheme of each member's registered peer URL
 	space    etcdSpace
 	corrupt  []uint64 // the member IDs of active CORRUPT alarms
 	auth     bool     // `auth enable` was run, and clients authenticate with certificates
@@ -36,7 +36,7 @@ func newEtcd(of generic) played {
 	return &etcd{generic: of}
 }
 
-// saying is what a member last said of itself.
+// saying is a member's latest answer to whether it is the leader.
 type saying struct {
 	leads bool
 	at    time.Time
@@ -44,7 +44,7 @@ type saying struct {
 
 const etcdID = "8570459336700167655"
 
-// size counts the voters: founders that are still to come are members from the beginning.
+// size counts the voters, including initial members that have not started yet.
 func (d *etcd) size() int {
 	if len(d.roll) == 0 {
 		return len(d.topology.Replicas())
@@ -54,7 +54,7 @@ func (d *etcd) size() int {
 
 func (d *etcd) majority() bool { return d.upCount() > d.size()/2 }
 
-// left notes that a member has ended. If it led, another one is elected.
+// left starts an election if the member was the leader.
 func (d *etcd) left(id regions.ReplicaID) {
 	d.generic.left(id)
 	switch {
@@ -66,7 +66,7 @@ func (d *etcd) left(id regions.ReplicaID) {
 	}
 }
 
-// joined notes that a member serves, by which time it has caught up.
+// joined treats a member that serves as caught up.
 func (d *etcd) joined(id regions.ReplicaID) {
 	d.generic.joined(id)
 	troubles := d.members[id].troubles
@@ -82,7 +82,7 @@ func (d *etcd) joined(id regions.ReplicaID) {
 	}
 }
 
-// elect makes some member that is up the leader, soon.
+// elect makes a random reachable member the leader after a delay.
 func (d *etcd) elect() {
 	if d.electing {
 		return
@@ -102,7 +102,7 @@ func (d *etcd) lead(id regions.ReplicaID) {
 	d.logf("%s leads", id)
 }
 
-// isolate cuts a member off from the others. If it led, one of them takes over.
+// isolate starts an election if the partitioned member was the leader.
 func (d *etcd) isolate(id regions.ReplicaID) {
 	d.generic.isolate(id)
 	if d.leader == id {
@@ -111,8 +111,8 @@ func (d *etcd) isolate(id regions.ReplicaID) {
 	}
 }
 
-// checkTakenDown checks that a leader is not taken down while another member could lead. What counts is the last answer
-// of the member itself: it must have said, right before, that it does not lead.
+// checkTakenDown checks that the leader is not taken down while another member could lead. A run is exempt if the member reported
+// immediately before that it was not the leader.
 func (d *etcd) checkTakenDown(p *pod) {
 	if d.leader != p.id || d.upCount() < 2 {
 		return
@@ -138,7 +138,6 @@ func runsBefore(d *etcd, id regions.ReplicaID, releases ...string) bool {
 	})
 }
 
-// idOf returns the ID of the member that runs as a replica.
 func (d *etcd) idOf(id regions.ReplicaID) uint64 {
 	if disk := d.diskOf(id); disk != nil && disk.data != nil {
 		return disk.data.id
@@ -146,7 +145,7 @@ func (d *etcd) idOf(id regions.ReplicaID) uint64 {
 	return founderID(id)
 }
 
-// founderID is a number that does not fit into a float.
+// founderID returns an ID that is too large to survive conversion to a float.
 func founderID(id regions.ReplicaID) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(id.String()))

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// peerScheme is the scheme of the URL at which a member answers the others.
 func (d *etcd) peerScheme(id regions.ReplicaID) string {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
 	switch {
@@ -22,8 +21,8 @@ func (d *etcd) peerScheme(id regions.ReplicaID) string {
 	return "http"
 }
 
-// understands tells whether a member answers a client: one without certificates has none for its client, and one with
-// them answers no client that has none.
+// understands reports whether the command's TLS flags match the member. A member without certificates has none for its client, and a
+// member with certificates rejects a client without one.
 func (d *etcd) understands(id regions.ReplicaID, argv []string) bool {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
 	with := slices.ContainsFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, "--cacert=") })
@@ -36,8 +35,8 @@ func (d *etcd) understands(id regions.ReplicaID, argv []string) bool {
 	return d.peerScheme(id) == "http"
 }
 
-// meet checks that the members find one another. One that the others look for in the wrong place still finds them, but
-// two never find each other.
+// meet checks that the members can reach each other. One member with a wrong registered peer URL can still dial the others, but two such
+// members never connect.
 func (d *etcd) meet() {
 	var lost []string
 	for _, other := range d.upIDs() {
@@ -54,7 +53,7 @@ func (d *etcd) meet() {
 	}
 }
 
-// updateMember tells the others where to look for a member. Until then that is at the address with which it was founded or added.
+// updateMember simulates `member update`. Until then, a member keeps the peer URL that it was bootstrapped or added with.
 func (d *etcd) updateMember(e *entry, flag string) rollout.ExecResult {
 	address, found := strings.CutPrefix(flag, "--peer-urls=")
 	if !found {
@@ -71,7 +70,7 @@ func peerURL(scheme, host string) string { return scheme + "://" + host + ":2380
 
 func clientURL(e *entry) string { return "http://" + e.client + ":2379" }
 
-// publish is what a member tells the others of itself as it starts (etcdserver/server.go, publishV3).
+// publish publishes a starting member's name and client URL (etcdserver/server.go, publishV3).
 func (d *etcd) publish(p *pod) {
 	own, start := p.disk.data, d.network.startOf(p)
 	own.name = cmp.Or(start.setting("--name", "ETCD_NAME"), regions.MemberName(p.id))
@@ -80,10 +79,10 @@ func (d *etcd) publish(p *pod) {
 	}
 }
 
-// resolvable tells whether a host is known before its pod runs.
+// resolvable reports whether a host is known before its pod runs.
 func resolvable(host string) bool { return host != "" && !strings.Contains(host, "$") }
 
-// saysTwice tells whether a flag is also given as a variable, which ends the process (pkg/flags/flag.go, verifyEnv).
+// saysTwice reports whether a flag is also set as an environment variable, which is fatal (pkg/flags/flag.go, verifyEnv).
 func (d *etcd) saysTwice(p *pod) bool {
 	start := d.network.startOf(p)
 	return slices.ContainsFunc(start.Command, func(word string) bool {

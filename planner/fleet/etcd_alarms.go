@@ -25,12 +25,10 @@ func (d etcdAlarms) raiseCorrupt(member uint64) {
 	}
 }
 
-// names returns the name of each active alarm.
 func (d etcdAlarms) names() []string {
 	return slices.Concat(d.space.alarms, slices.Repeat([]string{corruptAlarm}, len(d.corrupt)))
 }
 
-// lines returns the active alarms as etcd prints them.
 func (d etcdAlarms) lines() []string {
 	out := d.space.listed()
 	for _, member := range d.corrupt {

@@ -27,7 +27,7 @@ func (d *etcd) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	return timedOut()
 }
 
-// connects plays a client that is turned away by the server that it reaches.
+// connects simulates a client that connects to a server and is rejected by it.
 func (d *etcd) connects(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	if !d.reaches(id, argv) {
 		return timedOut()
@@ -42,7 +42,7 @@ func (d *etcd) changes(argv []string) bool {
 	return slices.Contains(argv, "move-leader") || slices.Contains(argv, "disarm") || memberCommand(argv) != nil
 }
 
-// printVoters prints the voters, which are known once there is a leader.
+// printVoters returns false while there is no leader.
 func (d *etcd) printVoters([]string) (stdout string, known bool) {
 	if d.leader == (regions.ReplicaID{}) {
 		return "", false
@@ -50,7 +50,7 @@ func (d *etcd) printVoters([]string) (stdout string, known bool) {
 	return d.memberTable().Stdout, true
 }
 
-// etcdctl plays the client in a member's container.
+// etcdctl simulates etcdctl in a member's container.
 func (d *etcd) etcdctl(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	command := strings.Join(slices.DeleteFunc(slices.Clone(argv[1:]), func(arg string) bool {
 		return slices.ContainsFunc([]string{"--endpoints=", "--cacert=", "--cert=", "--key="}, func(flag string) bool {
@@ -97,7 +97,7 @@ func runEtcdCommand(d *etcd, id regions.ReplicaID, command string, argv []string
 	return rollout.ExecResult{Stderr: "unknown command " + command, ExitCode: 128}
 }
 
-// says is what a member says of itself.
+// says simulates `endpoint status` for one member, and records whether it reported being the leader.
 func (d *etcd) says(id regions.ReplicaID) rollout.ExecResult {
 	if d.said == nil {
 		d.said = map[regions.ReplicaID]saying{}
@@ -110,7 +110,7 @@ func (d *etcd) says(id regions.ReplicaID) rollout.ExecResult {
 	return answer
 }
 
-// waits tells whether a member answers no client: one that has started waits for a leader, and one that is no member finds none.
+// waits reports whether a member serves no clients yet: it has just started and there is no leader, or it is not a member at all.
 func (d *etcd) waits(id regions.ReplicaID) bool {
 	if own := d.roll.of(id); own == nil || own.disk != d.diskOf(id) {
 		return true
@@ -119,12 +119,11 @@ func (d *etcd) waits(id regions.ReplicaID) bool {
 	return (m == nil || !m.up) && d.leader == (regions.ReplicaID{})
 }
 
-// alone tells whether a member knows no others, or does not find them.
+// alone reports whether there is no leader, or the member cannot reach or resolve its peers.
 func (d *etcd) alone(id regions.ReplicaID) bool {
 	return d.leader == (regions.ReplicaID{}) || d.cut[id] || d.lacks(id) == planner.FaultNames
 }
 
-// get is a read that needs most members.
 func (d *etcd) get(id regions.ReplicaID) rollout.ExecResult {
 	if d.cut[id] || d.leader == (regions.ReplicaID{}) {
 		return timedOut()
@@ -140,7 +139,7 @@ func printed(v any) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: string(data) + "\n"}
 }
 
-// health asks every member that has client URLs. A learner refuses the read.
+// health queries every member that has client URLs. A learner rejects the read.
 func (d *etcd) health() rollout.ExecResult {
 	var rows []any
 	alarms := etcdAlarms{d}.names()
@@ -161,7 +160,7 @@ func (d *etcd) health() rollout.ExecResult {
 	return result
 }
 
-// memberTable leaves out what is false or empty. A member that was added has no name before it has run.
+// memberTable omits zero values, as etcdctl does. An added member has no name until it has started.
 func (d *etcd) memberTable() rollout.ExecResult {
 	var rows []any
 	for _, e := range d.roll.present() {
@@ -194,7 +193,7 @@ func (d *etcd) statuses(ids []regions.ReplicaID) []any {
 			status["dbSizeQuota"] = etcdLimits{d}.quotaOf(id)
 		}
 		errors := etcdAlarms{d}.lines()
-		if d.leader != (regions.ReplicaID{}) && !d.cut[id] { // zero values are left out
+		if d.leader != (regions.ReplicaID{}) && !d.cut[id] { // zero values are omitted
 			status["leader"] = d.idOf(d.leader)
 		} else {
 			errors = slices.Insert(errors, 0, "etcdserver: no leader")

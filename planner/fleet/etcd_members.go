@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// healthInterval is how long members must have been connected before they count for a change of the list (server/etcdserver/server.go).
+// healthInterval is how long a member must have been connected to count for a membership change (server/etcdserver/server.go).
 const healthInterval = 5 * time.Second
 
-// The refusals of changes of the list (api/v3rpc/rpctypes/error.go).
+// The errors with which etcd rejects membership changes (api/v3rpc/rpctypes/error.go).
 const (
 	errUnhealthy  = "unhealthy cluster"
 	errNotFound   = "member not found"
@@ -27,7 +27,7 @@ func refusal(why string) rollout.ExecResult {
 	}
 }
 
-// memberCommand returns the words after `member`; none if it is another command.
+// memberCommand returns the arguments after `member`, or nil for `member list` and other commands.
 func memberCommand(argv []string) []string {
 	if at := slices.Index(argv, "member"); at > 0 && at+2 < len(argv) && argv[at+1] != "list" {
 		return argv[at+1:]
@@ -35,7 +35,7 @@ func memberCommand(argv []string) []string {
 	return nil
 }
 
-// change plays `member add`, `promote`, `remove` and `update`.
+// change simulates `member add`, `promote`, `remove` and `update`.
 func (d *etcd) change(asked regions.ReplicaID, words []string) rollout.ExecResult {
 	if words[0] == "add" {
 		return d.add(asked, words[1], words[2:])
@@ -54,7 +54,7 @@ func (d *etcd) change(asked regions.ReplicaID, words []string) rollout.ExecResul
 	return d.updateMember(e, words[len(words)-1])
 }
 
-// connected counts the voters to which a member has been connected for long enough, and itself.
+// connected counts the member itself and the voters that it has been connected to for etcdHealthInterval.
 func (d *etcd) connected(asked regions.ReplicaID) int {
 	own := d.roll.of(asked)
 	return d.roll.count(func(e *entry) bool {
@@ -62,7 +62,6 @@ func (d *etcd) connected(asked regions.ReplicaID) int {
 	})
 }
 
-// replicaNamed returns the replica with a member's name.
 func replicaNamed(name string) regions.ReplicaID {
 	pod, cluster, _ := strings.Cut(name, ".")
 	id, _ := regions.ParseReplicaID(cluster + "/" + pod)
@@ -78,7 +77,7 @@ func votersToAdd(d *etcd, asked regions.ReplicaID) int {
 	return (d.size()+1)/2 + 1
 }
 
-// add needs enough voters that have been connected for a while, and takes one learner at a time.
+// add requires enough connected voters, and allows one learner at a time.
 func (d *etcd) add(asked regions.ReplicaID, name string, flags []string) rollout.ExecResult {
 	id := replicaNamed(name)
 	scheme, _, _ := strings.Cut(strings.TrimPrefix(flags[len(flags)-1], "--peer-urls="), "://")
@@ -119,8 +118,8 @@ func (d *etcd) promote(e *entry) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: "Member " + e.hex() + " promoted in cluster " + etcdID + "\n"}
 }
 
-// removeMember lets a learner and a member that is not connected go at any time, and another one only if the rest is a majority that
-// has been connected for a while (mayRemoveMember).
+// removeMember always allows removing a learner. Removing a voter requires a started majority among the rest, and a connected majority
+// too if the voter itself is connected (mayRemoveMember).
 func (d *etcd) removeMember(asked regions.ReplicaID, e *entry) rollout.ExecResult {
 	rest := d.size() - 1
 	stays := func(m *entry) bool { return m != e && m.votes() }
@@ -142,7 +141,7 @@ func (d *etcd) removeMember(asked regions.ReplicaID, e *entry) rollout.ExecResul
 	return rollout.ExecResult{Stdout: "Member " + e.hex() + " removed from cluster " + etcdID + "\n"}
 }
 
-// checkGivenUp checks that no disk of a member is given up: the others count on what it has acknowledged.
+// checkGivenUp checks that no current member's volume is discarded, because the others rely on the writes that it has acknowledged.
 func (d *etcd) checkGivenUp(e *entry) {
 	if !e.stranger {
 		d.violation("the volume of %s was discarded while the replica was still member %d: an acknowledged write could be lost",
@@ -152,13 +151,13 @@ func (d *etcd) checkGivenUp(e *entry) {
 
 func (e *entry) hex() string { return strconv.FormatUint(e.id, 16) }
 
-// memberOf returns the member with a hexadecimal ID, even if it has left; nil if there is none.
+// memberOf also finds removed members. It returns nil for an unknown ID.
 func (d *etcd) memberOf(hex string) *entry {
 	id, _ := strconv.ParseUint(hex, 16, 64)
 	return d.roll.numbered(id)
 }
 
-// concerned returns the cluster of the replica that a command is about: any member can be told of another one.
+// concerned returns the cluster of the member that a command names, since the command can run on any member.
 func (d *etcd) concerned(asked regions.ReplicaID, argv []string) string {
 	words := memberCommand(argv)
 	switch {

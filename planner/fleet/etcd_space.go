@@ -10,12 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// etcdSpace is how much the members hold, which is the same in all, and the alarms that they have raised.
+// etcdSpace holds the database size, which is the same on all members, and the alarms that they have raised.
 type etcdSpace struct {
 	data     int64
 	alarms   []string // such as NOSPACE
-	disarmed int      // how often they were disarmed
-	onDisarm func()   // what happens right before that
+	disarmed int
+	onDisarm func() // test hook, called before the alarms are cleared
 }
 
 const (
@@ -26,7 +26,6 @@ const (
 
 func (s etcdSpace) size() int64 { return max(s.data, emptyEtcd) }
 
-// listed returns the alarms as a member lists them.
 func (s etcdSpace) listed() []string {
 	var out []string
 	for i, alarm := range s.alarms {
@@ -35,23 +34,23 @@ func (s etcdSpace) listed() []string {
 	return out
 }
 
-// etcdLimits is the part of an etcd that keeps its data within the quota.
+// etcdLimits is the part of the simulated etcd that enforces the backend quota.
 type etcdLimits struct{ *etcd }
 
 var etcdQuotaFlag = regexp.MustCompile(`(?:--quota-backend-bytes=|name:ETCD_QUOTA_BACKEND_BYTES value:)(\d+)`)
 
-// quotaOf returns the quota with which a member was started.
+// quotaOf returns the quota that a member was started with.
 func (d etcdLimits) quotaOf(id regions.ReplicaID) int64 {
 	quota := int64(defaultEtcdQuota)
 	if p := d.clusters[id.Cluster].pods[id.Pod()]; p != nil {
 		for _, flag := range etcdQuotaFlag.FindAllStringSubmatch(fmt.Sprint(p.templateNamed(p.revision)), -1) {
-			quota, _ = strconv.ParseInt(flag[1], 10, 64) // it is a number
+			quota, _ = strconv.ParseInt(flag[1], 10, 64) // the pattern matches only digits
 		}
 	}
 	return quota
 }
 
-// takesWrite plays a client's write, and tells whether it succeeds. Any member that is over its quota raises the alarm for all.
+// takesWrite simulates a write and reports whether it succeeds. A member over its quota raises the alarm for all members.
 func (d etcdLimits) takesWrite() bool {
 	over := slices.ContainsFunc(d.reached(), func(id regions.ReplicaID) bool { return d.space.size() >= d.quotaOf(id) })
 	if over && !slices.Contains(d.space.alarms, noSpace) {
@@ -61,7 +60,7 @@ func (d etcdLimits) takesWrite() bool {
 	return len(d.space.alarms)+len(d.corrupt) == 0
 }
 
-// disarm ends all alarms, of whatever kind.
+// disarm clears alarms of every kind.
 func (d etcdLimits) disarm(id regions.ReplicaID) rollout.ExecResult {
 	if d.mute[id] || d.waits(id) || d.alone(id) {
 		return timedOut()

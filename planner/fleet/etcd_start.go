@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// admits plays the start of a member (server/etcdserver/bootstrap.go). One with data reads no list, but its container needs the
-// ConfigMap all the same.
+// admits simulates the start of a member (server/etcdserver/bootstrap.go). A member with data ignores the member list, but its container
+// still needs the ConfigMap.
 func (d *etcd) admits(p *pod) (waiting string) {
 	list, fixed := p.list, !strings.Contains(fmt.Sprint(p.templateNamed(p.revision)), regions.MemberListName(d.topology.Metadata.Name))
 	if fixed {
@@ -36,7 +36,7 @@ func (d *etcd) admits(p *pod) (waiting string) {
 	return d.joins(p, slices.Sorted(maps.Values(urls)))
 }
 
-// fixedList is the list in the arguments of a static cluster.
+// fixedList returns the member list in the arguments of a statically configured cluster.
 func (d *etcd) fixedList(p *pod) regions.MemberList {
 	var entries []string
 	for _, r := range d.topology.Replicas() {
@@ -47,8 +47,8 @@ func (d *etcd) fixedList(p *pod) regions.MemberList {
 	return list
 }
 
-// founds starts an empty disk with the state new. Its ID follows from its URL, and is refused only if a member answers that knows it to
-// have run (isMemberBootstrapped).
+// founds starts an empty volume with initial-cluster-state=new. The member ID derives from the peer URL, and is rejected only if a
+// reachable member knows that it has started before (isMemberBootstrapped).
 func (d *etcd) founds(p *pod, founders []regions.ReplicaID) (waiting string) {
 	if !d.initialised && !slices.Equal(founders, d.founders) || d.erased() {
 		d.found(founders, d.peerScheme(p.id))
@@ -70,7 +70,7 @@ func (d *etcd) founds(p *pod, founders []regions.ReplicaID) (waiting string) {
 	return ""
 }
 
-// estrange lets a disk begin a history of its own. Most of the founders together are a second database.
+// estrange starts a member with its own Raft history. A majority of such members forms a second database.
 func (d *etcd) estrange(p *pod, founders []regions.ReplicaID) {
 	(&entry{id: founderID(p.id), replica: p.id, stranger: true}).take(p.disk)
 	strangers := slices.DeleteFunc(slices.Clone(founders), func(id regions.ReplicaID) bool {
@@ -82,7 +82,7 @@ func (d *etcd) estrange(p *pod, founders []regions.ReplicaID) {
 	}
 }
 
-// found begins the list of members. Disks that began with another one belong to a database that never served.
+// found resets the membership. Volumes that started with an earlier member list belong to a database that never served.
 func (d *etcd) found(founders []regions.ReplicaID, scheme string) {
 	for _, e := range d.roll {
 		e.stranger = true
@@ -96,11 +96,10 @@ func (d *etcd) found(founders []regions.ReplicaID, scheme string) {
 	}
 }
 
-// answered tells whether a replica that starts reaches a member.
 func (d *etcd) answered() bool { return len(d.reached()) > 0 }
 
-// joins starts an empty disk with the state existing. The list must have the URLs of all members, and the disk becomes the one with its
-// URL, whether that has run before or not (ValidateClusterAndAssignIDs).
+// joins starts an empty volume with initial-cluster-state=existing. The list must have the peer URLs of all members. The volume takes the
+// identity of the member with its URL, even if that member has started before (ValidateClusterAndAssignIDs).
 func (d *etcd) joins(p *pod, urls []string) (waiting string) {
 	var known []string
 	for _, e := range d.roll.present() {
@@ -112,7 +111,7 @@ func (d *etcd) joins(p *pod, urls []string) (waiting string) {
 	case !d.answered() || !slices.Equal(urls, known) || own == nil:
 		return crashLoop
 	case own.reported && own.learner:
-		return crashLoop // "tocommit is out of range": the leader remembers how far it had come
+		return crashLoop // "tocommit is out of range": the leader remembers the learner's progress
 	case own.reported:
 		d.violation("%s votes under its previous member ID with an empty volume", p.id)
 	}
@@ -120,7 +119,7 @@ func (d *etcd) joins(p *pod, urls []string) (waiting string) {
 	return ""
 }
 
-// begins lets a learner follow the leader. It is not ready before it votes (/readyz, non_learner).
+// begins lets a learner follow the leader. A learner is not ready until it is promoted (/readyz, non_learner).
 func (d *etcd) begins(p *pod) (ready bool) {
 	own := p.disk.data
 	d.publish(p)
@@ -140,7 +139,7 @@ func (d *etcd) begins(p *pod) (ready bool) {
 	return false
 }
 
-// report lets the members that are up publish their client URLs, which takes a majority.
+// report marks the live members as started, which requires a quorum.
 func (d *etcd) report() {
 	if !d.majority() {
 		return

@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Every cluster of the model has a budget of one for the database's pods.
+// Every simulated cluster has a PodDisruptionBudget with maxUnavailable 1 for the database's pods.
 
-// refusalLasts is how long a cluster refuses evictions after it was told to (regions/kube/evictions.go).
+// refusalLasts is how long a cluster blocks evictions unless the block is renewed.
 const refusalLasts = 2 * time.Minute
 
 type evictionsPort struct{ *run }

@@ -1,4 +1,4 @@
 package fleet
 
-// Seeds is how many random histories are tried, for the tests outside of the package.
+// Seeds exposes seedCount to the external test package.
 var Seeds = seeds

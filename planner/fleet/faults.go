@@ -9,18 +9,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// faultsPort breaks things as a drill does on clusters (regions/kube/faults.go).
+// faultsPort injects failures as a drill does on real clusters.
 type faultsPort struct{ *run }
 
-// failure is what a drill broke in a cluster.
+// failure is the failure that a drill has injected into a cluster.
 type failure struct {
 	away    []regions.ReplicaID
-	cut     []regions.ReplicaID // these cannot open connections to the others
-	lacks   planner.Fault       // what all replicas are cut off from; empty: nothing
+	cut     []regions.ReplicaID // replicas that cannot open connections to the others
+	lacks   planner.Fault       // the dependency that no replica can reach, if any
 	renewed time.Time
 }
 
-// faultPatience is how long a failure lasts in a cluster if nobody renews it.
+// faultPatience is how long a failure lasts unless it is renewed.
 const faultPatience = time.Minute
 
 func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fault, replicas []regions.ReplicaID) error {
@@ -50,7 +50,7 @@ func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fau
 	})
 }
 
-// Cut cuts the replicas of a cluster off from something. That has no effect if the model's network enforces nothing.
+// Cut blocks traffic from a cluster's replicas. It has no effect if the simulated network ignores NetworkPolicies.
 func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault, beyond []string) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "cut", func() error {
@@ -71,8 +71,7 @@ func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault
 	})
 }
 
-// isolate cuts a cluster off if most replicas are in the address ranges that it shall not reach: the smaller side loses
-// the others.
+// isolate isolates a cluster only if a majority of the replicas is in the blocked address ranges.
 func (p faultsPort) isolate(c *cluster, from []string) {
 	beyond, all := 0, p.topology.Replicas()
 	for _, r := range all {
@@ -92,7 +91,7 @@ func (p faultsPort) isolate(c *cluster, from []string) {
 	}
 }
 
-// expire ends a failure that nobody renews.
+// expire reverts a failure that is not renewed in time.
 func (c *cluster) expire(f *failure, left time.Duration) {
 	c.after(left, func() {
 		switch due := faultPatience - c.since(f.renewed); {

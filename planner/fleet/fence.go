@@ -37,7 +37,7 @@ func (p fencePort) SetTerm(ctx context.Context, cluster, holder string, term reg
 	})
 }
 
-// Mark changes no spec, so that the controller has nothing to do.
+// Mark does not change the spec, so it triggers no reconciliation.
 func (p fencePort) Mark(ctx context.Context, cluster, pool string, epoch int) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "mark", func() error {
@@ -54,13 +54,13 @@ func (p fencePort) Mark(ctx context.Context, cluster, pool string, epoch int) er
 	})
 }
 
-// electorate is who decides according to all Leases and records: the truth that a run has to find out.
+// electorate returns the lock's voters according to all Leases and state ConfigMaps. A run has to discover them.
 func (f *Fleet) electorate() regions.Standing { return regions.StandingNow(f.topology, f.states()) }
 
-// locks checks the rule of every write: the run has the Leases of most clusters that decide.
+// locks checks the invariant of every write: the run holds the Leases of a majority of the lock quorum.
 func (r *run) locks(cluster, op string) {
 	if now := (moment{r.changes, r.ballots}); r.locked.at == now && r.now().Before(r.locked.until) {
-		return // nothing has changed about it
+		return // the cached result is still valid
 	}
 	until := r.now().Add(r.opts.leaseTTL)
 	mine := func(name string) bool {
@@ -78,7 +78,6 @@ func (r *run) locks(cluster, op string) {
 	r.locked = grip{moment{r.changes, r.ballots}, until}
 }
 
-// present lists the clusters that the run works on.
 func (r *run) present() []string {
 	var out []string
 	for _, name := range r.names() {

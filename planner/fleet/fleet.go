@@ -1,8 +1,9 @@
-// Package fleet is a model of what quorate works on: Kubernetes clusters with their StatefulSet controllers, pods and
-// names, and a database on them. `quorate rehearse` runs the real engine on it. So do the engine's tests, which add
-// faults: writes that fail or are lost, clusters that fall silent, and changes by other people.
+// Package fleet simulates Kubernetes clusters, with their StatefulSet controllers, pods and DNS, and a database that runs on them.
+// `quorate rehearse` runs the real engine against it. So do the engine's tests, which also inject failed or lost writes, unreachable
+// clusters and concurrent changes.
 //
-// The rules that every run must keep (rules.go) are checked at every event, whoever runs.
+// Start reading at [Simulator] and at [New] in simulator_run.go. The k8s_ files simulate Kubernetes, the db_ files the databases, and the
+// port_ files implement the engine's ports. The safety invariants (invariant_checks.go) are checked at every event.
 package fleet
 
 import (
@@ -17,8 +18,8 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// Fleet is a simulated fleet of Kubernetes clusters with a database on it. One mutex guards everything, and everything
-// that takes time is a timer of the clock. The rules that a run must keep are checked at every event.
+// Fleet is a set of simulated Kubernetes clusters with a database on them. One mutex guards all state, and every delay is a timer of the
+// clock.
 type Fleet struct {
 	clock *clock.Clock
 	mu    sync.Mutex
@@ -28,50 +29,50 @@ type Fleet struct {
 	topology *regions.Topology // as last applied
 	clusters map[string]*cluster
 	database *database
-	played   played // which database it is
+	played   played // the behaviour of the profile's database
 	network  *network
 	invariants
 	crew
 	tally
 
-	container  string                   // of the database, in its pods
-	broughtUp  bool                     // others have installed the database: how does not matter
-	unattended bool                     // nothing initialises the database
-	ca         certificates.Authorities // that issued the certificates of the clusters
-	lostCA     string                   // the one that the replicas trust, if no cluster has its key any more
-	rules      []regions.Replication    // of the database, as they were last observed
-	service    *service                 // since a loss; nil: there was none
+	container  string                   // the database's container
+	broughtUp  bool                     // a run is setting up the initial state
+	unattended bool                     // the profile has no init hook
+	ca         certificates.Authorities // the CAs that issued the clusters' certificates
+	lostCA     string                   // the CA that the replicas trust, if no cluster has its key any more
+	rules      []regions.Replication    // as last observed
+	service    *service                 // nil until a measurement starts
 
 	deniedRequests map[admissionRule]bool // by admission policies
 	claimLimits    map[string]int64       // ResourceQuota on the number of PVCs, by cluster
 
-	expecting map[string]bool // runs that also restart replicas without a node
-	faulty    bool            // some write failed, or killed its run
+	expecting map[string]bool // by run ID: the run may restart unschedulable replicas
+	faulty    bool            // a write failed or crashed its run
 	log       []string
 }
 
-// options are how the simulated world behaves.
+// options configures the simulation. Each delay is an upper bound.
 type options struct {
 	seed           uint64
 	ordered        bool          // podManagementPolicy OrderedReady
-	gateOff        bool          // MaxUnavailableStatefulSet off
+	gateOff        bool          // the feature gate MaxUnavailableStatefulSet
 	strict         bool          // the controller of Kubernetes 1.35.0 to 1.35.3
-	controllerLag  time.Duration // at most, between a write and the controller's seeing it
-	watchLag       time.Duration // at most
-	nameLag        time.Duration // at most, between a pod's change and the name server's answer
-	startTime      time.Duration // at most, from creation to running, and from running to ready
-	nameServerTime time.Duration // at most, from a name server's creation until it runs
-	rebuild        time.Duration // at most, until the database has caught up after a restart
+	controllerLag  time.Duration // from a write until the controller observes it
+	watchLag       time.Duration
+	nameLag        time.Duration // from a pod change until DNS reflects it
+	startTime      time.Duration // from creation to running, and from running to ready
+	nameServerTime time.Duration // from the DNS server's creation until it runs
+	rebuild        time.Duration // until the database has caught up after a restart
 	minReady       int
 	stack          stack
 	grows          growth
-	sized          bool // the StatefulSets of tests have volume templates
-	selfReady      bool // readiness needs no initialisation
-	unguarded      bool // the network enforces no NetworkPolicy
-	lingering      bool // open connections stay open when a NetworkPolicy comes
-	even           bool // everything takes half of its longest time, always
+	sized          bool // the tests' StatefulSets have volumeClaimTemplates
+	selfReady      bool
+	unguarded      bool
+	lingering      bool // established connections survive a new NetworkPolicy
+	even           bool // every delay is exactly half of its bound
 	leaseTTL       time.Duration
-	heartbeat      time.Duration // of a run's waits; 0: the engine's own
+	heartbeat      time.Duration // of a run's waits; 0 means the engine's default
 }
 
 func defaults() options {
@@ -95,7 +96,7 @@ func newFleet(c *clock.Clock, opts options, topology *regions.Topology) *Fleet {
 	return f
 }
 
-// want sets the topology that is wanted, and creates the clusters that it adds.
+// want sets the desired topology, and creates the clusters that it adds.
 func (f *Fleet) want(topology *regions.Topology) {
 	if f.topology == nil || f.topology.Spec.Profile != topology.Spec.Profile {
 		f.played = f.database.playedAs(topology.Spec.Profile)
@@ -118,7 +119,7 @@ func (f *Fleet) want(topology *regions.Topology) {
 	}
 }
 
-// some is a random part of a duration.
+// some returns a duration of at most limit.
 func (f *Fleet) some(limit time.Duration) time.Duration {
 	if limit <= 0 {
 		return 0
@@ -129,7 +130,7 @@ func (f *Fleet) some(limit time.Duration) time.Duration {
 	return time.Duration(f.rng.Int64N(int64(limit))) + 1
 }
 
-// after runs f later, under the lock.
+// after calls do after a delay, holding the mutex.
 func (f *Fleet) after(d time.Duration, do func()) {
 	f.clock.After(d, func() {
 		f.mu.Lock()
@@ -147,7 +148,6 @@ func (f *Fleet) logf(format string, args ...any) {
 	f.log = append(f.log, fmt.Sprintf("%s %s", f.now().UTC().Format("15:04:05.000"), fmt.Sprintf(format, args...)))
 }
 
-// do changes the world, under the lock.
 func (f *Fleet) do(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -155,14 +155,13 @@ func (f *Fleet) do(change func()) {
 	f.changes++
 }
 
-// look reads the world, under the lock.
 func (f *Fleet) look(read func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	read()
 }
 
-// names returns the names of the topology's clusters, sorted.
+// names returns the topology's clusters, sorted.
 func (f *Fleet) names() []string {
 	if f.calledIn != f.topology {
 		f.called, f.calledIn = nil, f.topology
@@ -174,7 +173,7 @@ func (f *Fleet) names() []string {
 	return f.called
 }
 
-// inhabited returns the names of the topology's clusters, and after them those that it no longer names and that still have replicas.
+// inhabited returns the topology's clusters, followed by removed clusters that still have replicas.
 func (f crew) inhabited() []string {
 	names := f.names()
 	if len(names) == len(f.clusters) {

@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Former returns what was there when a plan was saved, as far as the plan tells: as many replicas as at that time,
-// without the objects that the plan creates, and with different ones in place of those that it changes. Clusters that
-// had nothing are left out. It returns false if there were no replicas.
+// Former reconstructs the deployment at the time a plan was saved, as far as the plan shows: the replica counts of that time, without the
+// objects that the plan creates, and with placeholders for those that it changes. Empty clusters are omitted. It returns false if there
+// were no replicas.
 func Former(saved *planner.Saved, in planner.Input) (planner.Input, bool) {
 	topology := *in.Topology
 	topology.Spec.Regions = slices.Clone(topology.Spec.Regions)
@@ -33,7 +33,7 @@ func Former(saved *planner.Saved, in planner.Input) (planner.Input, bool) {
 	return in, replicas > 0
 }
 
-// formerReplicas gives a cluster the replicas that it had, and returns how many there were.
+// formerReplicas sets a cluster's replica counts to those in the basis, and returns their sum.
 func formerReplicas(c *regions.Cluster, basis planner.Basis) int {
 	at := slices.IndexFunc(basis.Clusters, func(b planner.ClusterBasis) bool { return b.Name == c.Name })
 	if at < 0 {
@@ -68,7 +68,7 @@ func formerObjects(cluster string, objects []map[string]any, changes []planner.O
 	return out
 }
 
-// formerObject returns an object as it was before these fields changed. Only the sizes and classes of volumes are the very ones.
+// formerObject approximates an object before these fields changed. Only volume sizes and StorageClasses are exact.
 func formerObject(object map[string]any, fields []planner.FieldChange) map[string]any {
 	volumes, known := regions.VolumesOf(object), 0
 	for i := range volumes {
@@ -88,7 +88,7 @@ func formerObject(object map[string]any, fields []planner.FieldChange) map[strin
 	return another(object)
 }
 
-// another returns the object with a difference. In a StatefulSet the difference restarts its pods.
+// another adds an annotation to the object. For a StatefulSet it goes on the pod template, so that it restarts the pods.
 func another(object map[string]any) map[string]any {
 	path := []string{"metadata", "annotations"}
 	if regions.IsKind(object, "StatefulSet") {

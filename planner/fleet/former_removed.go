@@ -46,7 +46,7 @@ func replicasIn(t *regions.Topology, c regions.Cluster) (n int) {
 // deadAfter is longer than any simulated database takes to consider a member dead.
 const deadAfter = 10 * time.Minute
 
-// LoseClusters makes clusters unreachable for good, together with their replicas.
+// LoseClusters makes clusters and their replicas permanently unreachable.
 func LoseClusters(ctx context.Context, f *Fleet, clusters []string) {
 	if len(clusters) == 0 {
 		return

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// A region is added to a deployment with a name server inside each cluster: the model begins with the regions that were
-// there before.
+// When a region is added to a deployment with in-cluster DNS servers, the simulation starts with only the previous regions.
 func TestRehearsalOfARegionThatIsAdded(t *testing.T) {
 	t.Parallel()
 	l := layout{

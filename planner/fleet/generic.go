@@ -9,10 +9,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// generic plays a database about which nothing is known except that it copies its data.
+// generic simulates a database that is only known to replicate its data.
 type generic struct{ *database }
 
-// admits refuses the disk of a member that has left.
+// admits rejects the volume of a removed member.
 func (g generic) admits(p *pod) (waiting string) {
 	if p.disk.data != nil && p.disk.data.gone {
 		return crashLoop
@@ -22,7 +22,7 @@ func (g generic) admits(p *pod) (waiting string) {
 
 func (g generic) begins(*pod) (ready bool) { return true }
 
-// changedState notes that the member on a replica's disk has begun or ceased to run.
+// changedState records when the member on a replica's volume started or stopped.
 func (g generic) changedState(id regions.ReplicaID) {
 	if disk := g.diskOf(id); disk != nil && disk.data != nil {
 		disk.data.since = g.now()
@@ -36,13 +36,13 @@ func (g generic) joined(id regions.ReplicaID) {
 		g.members[id] = m
 	}
 	if m.up {
-		return // it took part before it was ready
+		return // it joined before it was ready
 	}
 	m.up = true
 	g.changedState(id)
 	rebuild := 2*time.Second + g.some(g.opts.rebuild)
 	if m.emptied {
-		rebuild += 10 * g.opts.rebuild // all of it is copied
+		rebuild += 10 * g.opts.rebuild // all data is re-replicated
 		g.after(rebuild, func() { m.emptied = m.emptied && !m.up })
 	}
 	m.troubles[len(m.troubles)-1].to = g.now().Add(rebuild)
@@ -63,7 +63,7 @@ func (g generic) isolate(id regions.ReplicaID) {
 	g.cut[id] = true
 }
 
-// exec knows no command but bash, which opens connections.
+// exec supports only bash, which is used to test connections.
 func (g generic) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	switch {
 	case !slices.Contains(argv, "bash"):
@@ -78,7 +78,7 @@ func (g generic) changes([]string) bool { return false }
 
 func (g generic) concerned(asked regions.ReplicaID, _ []string) string { return asked.Cluster }
 
-// size leaves out replicas that are still to come: they have no data yet.
+// size omits replicas that have not joined yet, since they have no data.
 func (g generic) size() int {
 	if g.initialised {
 		return len(g.members)

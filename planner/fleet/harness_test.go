@@ -49,38 +49,37 @@ func desired(topology *regions.Topology, opts options) map[string][]map[string]a
 	return out
 }
 
-// command is one `apply`.
+// command is one run of a plan. A test can set its fault and event hooks before executing it.
 type command struct {
 	*run
 	work rollout.Work
 	plan *planner.Plan
 	ctx  context.Context
 	stop chan struct{}
-	// events are those of the run so far.
+	// events are the events emitted so far.
 	events []rollout.Event
 	fleet  *fleet
 }
 
-// fleet is a simulated fleet in the hands of a test.
+// fleet adds test helpers to the simulator.
 type fleet struct {
 	*Fleet
 	t    testing.TB
-	seen *sights // what runs saw; nil: not noted
-	// diedHere says that the run which goes on knows that the former one died, and does not wait for its Leases to
-	// expire.
+	seen *sights // nil unless recordConditions was called
+	// diedHere lets a re-run acquire the Leases of a run that is known to have crashed, without waiting for them to expire.
 	diedHere bool
-	// unwinding are the runs that have not returned yet.
+	// unwinding tracks the runs that have not returned yet.
 	unwinding sync.WaitGroup
 }
 
-// prepare plans what is wanted, based on what is there now.
+// prepare plans an apply of w against the current state.
 func (f *fleet) prepare(w wanted, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
 	return f.command(in, planner.Build(in), id)
 }
 
-// input is what is wanted, and what is there now.
+// input returns the planner's input for w, after waiting for pending deletions.
 func (f *fleet) input(w wanted, id string) planner.Input {
 	f.t.Helper()
 	topology := w.topology(f.t)
@@ -96,7 +95,7 @@ func (f *fleet) input(w wanted, id string) planner.Input {
 	return in
 }
 
-// former are the pod templates of the topology on record.
+// former returns the pod templates of the latest topology in the state ConfigMaps.
 func (f *fleet) former(in planner.Input) (known planner.Templates, untried bool) {
 	f.t.Helper()
 	var states []regions.ClusterState
@@ -114,7 +113,6 @@ func (f *fleet) former(in planner.Input) (known planner.Templates, untried bool)
 	return planner.TemplatesOf(desired(topology, f.opts)), !way.To.Worked()
 }
 
-// command is a run of a plan.
 func (f *fleet) command(in planner.Input, plan *planner.Plan, id string) *command {
 	c := &command{run: f.process(in, plan, id), plan: plan, stop: make(chan struct{}), fleet: f}
 	c.work = c.run.work(in)
@@ -126,7 +124,7 @@ func (f *fleet) command(in planner.Input, plan *planner.Plan, id string) *comman
 	return c
 }
 
-// execute runs the plan as the command line does: an empty one is not run at all.
+// execute runs the plan as the CLI does, which skips an empty plan.
 func (c *command) execute() error {
 	defer c.cancel()
 	if c.plan.Empty() {
@@ -148,8 +146,8 @@ func (c *command) execute() error {
 	return c.untilEnd(ended)
 }
 
-// untilEnd waits for the end of a run. One that was killed may go on trying what it does even after an abort, without any effect: the
-// next command does not wait for that, and finds pods and StatefulSets that are still on their way out.
+// untilEnd waits for a run to return. A crashed run may keep retrying its writes, without effect, even after it is cancelled. The next
+// command does not wait for that, so it can find pods and StatefulSets that are still terminating.
 func (c *command) untilEnd(ended <-chan error) error {
 	select {
 	case err := <-ended:
@@ -163,12 +161,12 @@ func (c *command) untilEnd(ended <-chan error) error {
 	select {
 	case err := <-ended:
 		return err
-	case <-time.After(1200 * time.Millisecond): // a look that fails takes a second
+	case <-time.After(1200 * time.Millisecond): // a failing read takes one second
 		return errCrash
 	}
 }
 
-// release prepares a run of `quorate release`, or one that takes a release back.
+// release prepares `quorate release`, optionally with --undo.
 func (f *fleet) release(w wanted, id string, takeBack bool, clusters ...string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -180,7 +178,6 @@ func (f *fleet) apply(w wanted, id string) error {
 	return f.prepare(w, id).execute()
 }
 
-// mustApply applies, and fails the test if that fails.
 func (f *fleet) mustApply(w wanted, id string) {
 	f.t.Helper()
 	if err := f.apply(w, id); err != nil {
@@ -188,7 +185,7 @@ func (f *fleet) mustApply(w wanted, id string) {
 	}
 }
 
-// simulate runs a scenario in virtual time and checks the invariants at its end.
+// simulate runs a scenario in virtual time, and fails the test if it violates an invariant.
 func simulate(t *testing.T, opts options, scenario func(*fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -204,7 +201,7 @@ func simulate(t *testing.T, opts options, scenario func(*fleet)) {
 	})
 }
 
-// tail returns the log up to the first broken invariant, or to the end; all of it with QUORATE_TRACE.
+// tail returns the last log lines up to the first invariant violation, or the whole log if QUORATE_TRACE is set.
 func (f *fleet) tail() string {
 	lines := f.log
 	if os.Getenv("QUORATE_TRACE") == "" {
@@ -217,10 +214,10 @@ func (f *fleet) tail() string {
 		f.opts.seed, f.opts.seed, strings.Join(lines, "\n"))
 }
 
-// settled checks the state in which every successful apply ends.
+// settled checks the state that every successful apply must reach.
 func (f *fleet) settled(w wanted) {
 	f.t.Helper()
-	time.Sleep(5 * time.Second) // virtual: what lags has arrived
+	time.Sleep(5 * time.Second) // let lagging updates propagate
 	if plan := f.prepare(w, "again").plan; !plan.Empty() {
 		f.t.Errorf("the next plan is not empty: %d steps, first %v, refusals %v\n%s", len(plan.Steps), plan.Steps, plan.Refusals, f.tail())
 	}
@@ -249,7 +246,7 @@ func (f *fleet) settled(w wanted) {
 	}
 }
 
-// settled checks one set of a fleet that is settled.
+// settled checks that the StatefulSet is pinned, and that all its replicas are up with the expected image.
 func (s *set) settled(t testing.TB, w wanted, pool regions.PoolSize) {
 	if s == nil {
 		panic("StatefulSet " + pool.Name + " was not created")
@@ -272,7 +269,7 @@ func account(err error) string {
 	return fmt.Sprint(err)
 }
 
-// updateOrder is every replica in rollout order, highest ordinal first.
+// updateOrder returns all replicas in rollout order, highest ordinal first.
 func updateOrder(w wanted) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, name := range rolloutOrder {

@@ -11,17 +11,16 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// filesLate is how long a kubelet may take to bring changed files into a running pod.
+// filesLate is how long a kubelet may take to update a mounted Secret.
 const filesLate = 90 * time.Second
 
-// known is what a replica has of certificates: whom it trusts, and what it shows.
+// known is a replica's CA bundle and its own certificate chains.
 type known struct {
 	trusted string
 	chains  map[string]string
 }
 
-// reissue makes the issuer of a cluster issue new certificates; cert-manager has one in each cluster. by is the
-// issuer's new authority; nil: it keeps the present one.
+// reissue makes a cluster's cert-manager issue new certificates. A nil newCA keeps the current CA.
 func (f *Fleet) reissue(cluster string, by *certificates.CA) error {
 	c := f.clusters[cluster]
 	if by != nil {
@@ -43,7 +42,7 @@ func (f *Fleet) reissue(cluster string, by *certificates.CA) error {
 	return nil
 }
 
-// ofIssuer adds the certificates that a cluster's issuer has for it to those that the cluster has.
+// ofIssuer adds what cert-manager has issued to a cluster's certificate state.
 func (c *cluster) ofIssuer(given *regions.CertificatesState) *regions.CertificatesState {
 	if c.issuer == nil {
 		return given
@@ -56,17 +55,17 @@ func (c *cluster) ofIssuer(given *regions.CertificatesState) *regions.Certificat
 	return &out
 }
 
-// Trust changes whom replicas trust, and nothing else.
+// Trust changes only the replicas' CA bundle.
 func (p certificatesPort) Trust(ctx context.Context, cluster string, given regions.CertificatesState) error {
 	return p.give(ctx, cluster, "trust", given)
 }
 
-// HandOn gives replicas what their issuer has.
+// HandOn distributes the issued certificates to the replicas.
 func (p certificatesPort) HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error {
 	return p.give(ctx, cluster, "certificates", given)
 }
 
-// EraseIssued deletes what was issued, which is all that the model knows of these Secrets.
+// EraseIssued forgets the issued certificates, which is all that the simulator models of these Secrets.
 func (p certificatesPort) EraseIssued(ctx context.Context, cluster, _ string) (string, error) {
 	return "", p.write(ctx, p.clusters[cluster], "erase", func() error {
 		p.permitted(cluster, "erase")
@@ -83,7 +82,7 @@ func (p certificatesPort) give(ctx context.Context, cluster, what string, given 
 	})
 }
 
-// take gives certificates to replicas that mount the Secrets which their issuer fills.
+// take handles replicas that mount cert-manager's Secrets directly.
 func (p certificatesPort) take(ctx context.Context, cluster string) error {
 	var states []regions.ClusterState
 	p.look(func() {
@@ -104,12 +103,12 @@ func (c *cluster) give(given regions.CertificatesState) {
 	c.synced("quorate")
 }
 
-// synced makes the kubelets bring changed files into the pods, each in its own time.
+// synced makes each kubelet update its pod's files after a random delay.
 func (c *cluster) synced(by string) {
 	for _, p := range c.sortedPods() {
 		p.later(p.some(filesLate), func() {
 			p.files = p.mounted()
-			if p.certificateFacts().Reload == nil { // it reads what it shows at each handshake
+			if p.certificateFacts().Reload == nil { // the database reads its certificate at each handshake
 				p.reads.chains = p.files.chains
 				p.meet("a certificate update by " + by)
 			}
@@ -117,7 +116,6 @@ func (c *cluster) synced(by string) {
 	}
 }
 
-// mounted is what the Secrets of a pod contain now.
 func (p *pod) mounted() known {
 	if p.certificates == nil {
 		return known{}
@@ -129,14 +127,12 @@ func (p *pod) mounted() known {
 	return out
 }
 
-// reread makes a replica read its files again.
 func (p *pod) reread(why string) {
 	p.reads = p.files
 	p.meet(why)
 }
 
-// meet checks that every running replica accepts what every other one shows, according to the files that both have
-// read.
+// meet checks that every running replica accepts the certificate of every other, judging by the files that both have loaded.
 func (f *Fleet) meet(changed string) {
 	facts := f.certificateFacts()
 	trusting, showing := map[string]*pod{}, map[string]*pod{}
@@ -158,7 +154,7 @@ func (f *Fleet) meet(changed string) {
 	}
 }
 
-// Arrived tells whether a pod has the file that says whom to trust.
+// Arrived reports whether the CA bundle has reached a pod.
 func (p certificatesPort) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	arrived := false
 	p.look(func() {
@@ -168,7 +164,6 @@ func (p certificatesPort) Arrived(ctx context.Context, id regions.ReplicaID, sta
 	return arrived, p.pause(ctx, p.latency())
 }
 
-// shows tells whether a replica shows the certificates that a cluster has for it.
 func (p *pod) shows(state regions.CertificatesState) bool {
 	for file, chain := range p.reads.chains {
 		if state.Chains[file] != chain {
@@ -178,7 +173,6 @@ func (p *pod) shows(state regions.CertificatesState) bool {
 	return len(p.reads.chains) > 0
 }
 
-// reloads tells whether a command makes a replica read its files again.
 func (f *Fleet) reloads(argv []string) bool {
 	reload := f.certificateFacts().Reload
 	return len(reload) > 0 && slices.Equal(reload, argv)

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withLeavers adds the clusters that leave to an input that has been observed, as a session does.
+// withLeavers adds the clusters that are being removed to an observed input, as a session does.
 func withLeavers(f *Fleet, in planner.Input) planner.Input {
 	leavers := regions.Leavers(in.Topology, planner.States(in.Observed))
 	in.Topology = regions.Widened(in.Topology, leavers)
@@ -26,7 +26,7 @@ func withLeavers(f *Fleet, in planner.Input) planner.Input {
 	return in
 }
 
-// staying returns the names of the clusters that the topology's file has, sorted.
+// staying returns the clusters that the topology file lists, sorted.
 func staying(f *Fleet) []string {
 	if len(regions.LeavingClusters(f.topology)) == 0 {
 		return f.names()
@@ -36,7 +36,7 @@ func staying(f *Fleet) []string {
 
 type withdrawalPort struct{ *run }
 
-// EndAuthority changes nothing: the model has one authority for all clusters.
+// EndAuthority changes nothing, because the simulator has one CA for all clusters.
 func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
 	return nil, p.write(ctx, p.clusters[cluster], "end-authority", func() error {
 		p.permitted(cluster, "end the authority")
@@ -44,7 +44,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 	})
 }
 
-// EndLeases deletes the Lease, with what it says about who decides.
+// EndLeases deletes the Lease, including its record of the lock quorum.
 func (p withdrawalPort) EndLeases(ctx context.Context, cluster, _ string) ([]string, error) {
 	c := p.clusters[cluster]
 	return nil, p.write(ctx, c, "end-lease", func() error {
@@ -61,7 +61,7 @@ func (p withdrawalPort) EndLeases(ctx context.Context, cluster, _ string) ([]str
 	})
 }
 
-// EndAccess ends the token that the leaving cluster has for this one.
+// EndAccess revokes the token that the removed cluster has for this one.
 func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) ([]string, error) {
 	return nil, p.write(ctx, p.clusters[cluster], "end-access", func() error {
 		p.permitted(cluster, "end the access of "+leaver)
@@ -72,8 +72,7 @@ func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) (
 	})
 }
 
-// onRecord returns the text of a topology as a run leaves it on record.
 func onRecord(t *regions.Topology) string {
-	text, _ := regions.Canonical(regions.Staying(t)) // one that was parsed can be written
+	text, _ := regions.Canonical(regions.Staying(t)) // a parsed topology always marshals
 	return string(text)
 }

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// takeUp gives a new set the pods that run without one, and their revisions. It returns how many replicas it needs for them.
+// takeUp gives a new StatefulSet the orphaned pods and their revisions. It returns the replica count that they need.
 func (s *set) takeUp() int {
 	room := 0
 	for _, p := range s.sortedPods() {
@@ -23,7 +23,6 @@ func (s *set) takeUp() int {
 	return room
 }
 
-// claimNames are the volume claims that the pod mounts.
 func (p *pod) claimNames() []string {
 	var out []string
 	for _, name := range planner.ClaimTemplatesOf(p.object) {
@@ -32,7 +31,7 @@ func (p *pod) claimNames() []string {
 	return out
 }
 
-// vanish takes a set away. Its controller does nothing any more.
+// vanish also stops the StatefulSet's controller.
 func (s *set) vanish() {
 	s.spec.replicas, s.seen.replicas, s.seen.generation = 0, 0, 0
 	delete(s.sets, s.setName)
@@ -41,10 +40,10 @@ func (s *set) vanish() {
 	})
 }
 
-// collectorTime is the longest time that the garbage collector usually takes to let go of what a StatefulSet owned.
+// collectorTime is the longest time that the garbage collector usually takes to orphan a StatefulSet's dependents.
 const collectorTime = 3 * time.Second
 
-// orphan deletes a set around its pods. The API server has the object until the garbage collector has let go of them.
+// orphan simulates --cascade=orphan. The API server keeps the object until the garbage collector has finished.
 func (s *set) orphan() {
 	c := s.cluster
 	object := setObject(s.object, s.spec.template, s.spec.replicas)
@@ -58,7 +57,6 @@ func (s *set) orphan() {
 	s.collect()
 }
 
-// collect ends the deletion of a set after a while.
 func (s *set) collect() {
 	c := s.cluster
 	c.after(c.some(collectorTime), func() {
@@ -72,14 +70,13 @@ func (s *set) collect() {
 	})
 }
 
-// letGo lets the pods of a set that has vanished run on without an owner.
 func (s *set) letGo() {
 	for _, p := range s.pods {
 		p.loose = p.loose || p.set == s && !p.terminating
 	}
 }
 
-// leaveRevisions leaves the revisions of a set that has vanished to the next one with its name.
+// leaveRevisions leaves the ControllerRevisions for the next StatefulSet with the same name.
 func (s *set) leaveRevisions() {
 	if s.former == nil {
 		s.former = map[string][]regions.Revision{}

@@ -9,27 +9,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Part is a kind of thing that fails as a whole.
+// Part is a kind of infrastructure that fails as a whole.
 type Part string
 
-// What can be lost.
+// The failure domains.
 const (
 	PartRegion  Part = "region"
 	PartZone    Part = "zone"
-	PartNode    Part = "node"    // where one replica runs
-	PartReplica Part = "replica" // its process alone, which is restarted
+	PartNode    Part = "node"    // the node of one replica
+	PartReplica Part = "replica" // only the replica's pod, which is restarted
 	PartRunner  Part = "quorate" // the machine that runs quorate
 )
 
-// Loss is one thing that fails as a whole, with what goes with it.
+// Loss is the loss of one failure domain, with the replicas and clusters that it affects.
 type Loss struct {
 	Part     Part                `json:"part"`
-	Name     string              `json:"name,omitempty"`     // of the region or zone, or of the replica, also for its node
-	Replicas []regions.ReplicaID `json:"replicas,omitempty"` // that do not serve meanwhile
-	Clusters []string            `json:"clusters,omitempty"` // whose API servers do not answer meanwhile
+	Name     string              `json:"name,omitempty"`     // the region, zone or replica; a node is named by its replica
+	Replicas []regions.ReplicaID `json:"replicas,omitempty"` // down during the failure
+	Clusters []string            `json:"clusters,omitempty"` // unreachable during the failure
 }
 
-// String is the loss as LossNamed reads it.
+// String returns the form that ParseFailure accepts.
 func (l Loss) String() string {
 	if l.Part == PartRunner {
 		return string(l.Part)
@@ -37,7 +37,7 @@ func (l Loss) String() string {
 	return string(l.Part) + ":" + l.Name
 }
 
-// Title is what people call it.
+// Title returns a human-readable name.
 func (l Loss) Title() string {
 	switch l.Part {
 	case PartNode:
@@ -49,7 +49,7 @@ func (l Loss) Title() string {
 	return string(l.Part) + " " + l.Name
 }
 
-// Losses are all that a deployment can lose: the biggest first, and each kind in the topology's order.
+// Losses lists all failures of a deployment, largest domain first, and within each domain in topology order.
 func Losses(t *regions.Topology) []Loss {
 	var out []Loss
 	for _, region := range t.Spec.Regions {
@@ -68,8 +68,7 @@ func Losses(t *regions.Topology) []Loss {
 	return append(out, Loss{Part: PartRunner})
 }
 
-// zoneLosses returns the losses of the declared zones. If a cluster is in one zone alone, its API server is lost with
-// the zone.
+// zoneLosses returns the failures of the declared availability zones. A single-zone cluster loses its API server with the zone.
 func zoneLosses(t *regions.Topology) []Loss {
 	var out []Loss
 	for _, c := range t.OrderedClusters() {
@@ -87,7 +86,6 @@ func zoneLosses(t *regions.Topology) []Loss {
 	return out
 }
 
-// with adds the replicas that belong to what is lost.
 func (l Loss) with(t *regions.Topology, belongs func(regions.Replica) bool) Loss {
 	for _, r := range t.Replicas() {
 		if belongs(r) {
@@ -97,8 +95,8 @@ func (l Loss) with(t *regions.Topology, belongs func(regions.Replica) bool) Loss
 	return l
 }
 
-// LossNamed finds what a deployment can lose by its name: as String writes it, or without the part if the name alone is
-// clear. A replica that is named this way is lost without its node.
+// LossNamed finds a failure by the name that String returns. The domain may be omitted if the name is unambiguous; a replica name then
+// means the pod and not its node.
 func LossNamed(t *regions.Topology, name string) (Loss, error) {
 	var found []Loss
 	known := []string{}
@@ -127,5 +125,5 @@ func LossNamed(t *regions.Topology, name string) (Loss, error) {
 	return Loss{}, fmt.Errorf("%q is ambiguous: specify %s", name, strings.Join(all, " or "))
 }
 
-// lasts tells whether it stays lost until something brings it back.
+// lasts reports whether the failure persists until it is explicitly reverted.
 func (l Loss) lasts() bool { return l.Part == PartRegion || l.Part == PartZone || l.Part == PartNode }

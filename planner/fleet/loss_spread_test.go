@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// A region that is lost on the way costs the quorum only while it has most of the votes: a member that has left has none, although its
-// pod is still there. The same command ends the way.
+// Losing a region during an expansion loses quorum only while that region has a majority of the votes. A removed member has no vote, even
+// if its pod still exists. Re-running the command finishes the expansion.
 func TestLossWhileSpreading(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

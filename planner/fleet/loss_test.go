@@ -37,7 +37,7 @@ func TestLossNamed(t *testing.T) {
 	}
 }
 
-// lost is how a loss ends in the middle of an update.
+// lost injects a ten-minute failure at the first matching step of an update, and returns the outcome.
 func lost(t *testing.T, before, after wanted, at func(planner.Step) bool, loss string) Outcome {
 	t.Helper()
 	return lostFor(t, 10*time.Minute, before, after, at, loss)
@@ -83,8 +83,8 @@ func disrupts(cluster string) func(planner.Step) bool {
 	return func(s planner.Step) bool { return s.Disruptive() && s.Cluster == cluster }
 }
 
-// If a region is lost while a replica of another one restarts, a group of three has no quorum until that replica is
-// back. The region's replicas come back with it, and the same command ends the update.
+// If a region fails while a replica in another region restarts, a three-member cluster has no quorum until that replica is back. The
+// region's replicas recover with it, and a re-run finishes the update.
 func TestLoseARegionDuringARestart(t *testing.T) {
 	t.Parallel()
 	o := lost(t, wantEtcd(etcdOne), wantEtcd(etcdTwo), disrupts("west"), "r-east")
@@ -93,8 +93,7 @@ func TestLoseARegionDuringARestart(t *testing.T) {
 	}
 }
 
-// Without a quorum the members cannot be told where a replica is now. The run waits for the election instead of giving
-// up.
+// A member's peer URL cannot be updated without quorum. The run waits for the election instead of failing.
 func TestLoseARegionForAMinute(t *testing.T) {
 	t.Parallel()
 	for _, cluster := range rolloutOrder {
@@ -109,7 +108,7 @@ func TestLoseARegionForAMinute(t *testing.T) {
 	}
 }
 
-// A cluster that does not answer for minutes is noted once, not at every request.
+// A cluster that is unreachable for minutes is reported once, not for every request.
 func TestASilentClusterIsToldOnce(t *testing.T) {
 	t.Parallel()
 	digits, told := regexp.MustCompile(`\d+`), map[string]int{}
@@ -125,7 +124,7 @@ func TestASilentClusterIsToldOnce(t *testing.T) {
 	}
 }
 
-// The run dies with its machine, and another one goes on when its lock has expired.
+// The machine that runs quorate fails, and another run resumes after the lock expires.
 func TestLoseTheRunner(t *testing.T) {
 	t.Parallel()
 	o := lost(t, want(imageOne), want(imageTwo), disrupts("east"), "quorate")
@@ -134,7 +133,7 @@ func TestLoseTheRunner(t *testing.T) {
 	}
 }
 
-// While nothing else happens, the promise is kept: a region of three may be lost, and comes back by itself.
+// In steady state the survival goal holds: one of three regions can fail, and it recovers without a run.
 func TestLoseARegionAtRest(t *testing.T) {
 	t.Parallel()
 	o := lost(t, wantEtcd(etcdOne), wantEtcd(etcdOne), func(planner.Step) bool { return true }, "r-east")
@@ -144,8 +143,8 @@ func TestLoseARegionAtRest(t *testing.T) {
 	}
 }
 
-// What a plan says about a step comes true: if it says that any zone or region can fail safely, losing one does not
-// cost the quorum. Whatever is lost, the same command ends well.
+// If the plan says that a step tolerates the loss of a zone or region, losing one preserves quorum. After any failure, re-running the
+// command succeeds.
 func TestLossesEndAsThePlanSays(t *testing.T) {
 	t.Parallel()
 	domains := map[Part]regions.Failure{PartRegion: regions.FailureRegion, PartZone: regions.FailureZone, PartNode: regions.FailureNode}
@@ -159,7 +158,7 @@ func TestLossesEndAsThePlanSays(t *testing.T) {
 			losses = slices.CompactFunc(losses, func(a, b Loss) bool { return a.Part == b.Part })
 		}
 		for i, s := range plan.Steps {
-			if os.Getenv("QUORATE_SEEDS") == "" && i%stride != 4 { // in a soak, at every step
+			if os.Getenv("QUORATE_SEEDS") == "" && i%stride != 4 { // exhaustive mode tests every step
 				continue
 			}
 			for _, loss := range losses {
@@ -178,7 +177,7 @@ func TestLossesEndAsThePlanSays(t *testing.T) {
 	}
 }
 
-// If two outcomes are alike for the users of the database, the one in which less could still fail is worse.
+// Of two outcomes with the same downtime, the one with the lower quorum margin is worse.
 func TestWorse(t *testing.T) {
 	t.Parallel()
 	outcome := func(outage, late time.Duration, slack int) Outcome {

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// lose takes something away. It runs under the lock.
+// lose must be called with the mutex held.
 func (f *Fleet) lose(l Loss) {
 	f.disturb(l, true)
 	for _, id := range l.Replicas {
@@ -21,7 +21,6 @@ func (f *Fleet) lose(l Loss) {
 	}
 }
 
-// giveBack brings back what lose took away.
 func (f *Fleet) giveBack(l Loss) {
 	f.disturb(l, false)
 	for _, id := range l.Replicas {
@@ -29,7 +28,7 @@ func (f *Fleet) giveBack(l Loss) {
 	}
 }
 
-// disturb notes a loss or its end, and makes the clusters that are lost with it stop answering, or answer again.
+// disturb records the start or end of a failure, and makes its clusters unreachable or reachable again.
 func (f *Fleet) disturb(l Loss, lost bool) {
 	f.logf("%s lost: %t", l, lost)
 	f.lastForeignChange = f.now()
@@ -38,7 +37,6 @@ func (f *Fleet) disturb(l Loss, lost bool) {
 	}
 }
 
-// silence makes a cluster's API server stop answering, or answer again.
 func (f *Fleet) silence(name string, silent bool) {
 	f.logf("%s silent: %t", name, silent)
 	f.lastForeignChange = f.now()
@@ -46,8 +44,7 @@ func (f *Fleet) silence(name string, silent bool) {
 	f.clusters[name].touch()
 }
 
-// strand takes a replica's node away: nothing replaces its pod, and what would happen to the pod waits until the node
-// is back.
+// strand takes a replica's node down. The pod is not replaced, and the kubelet's actions are deferred until the node recovers.
 func (c *cluster) strand(id regions.ReplicaID) {
 	if c.stranded == nil {
 		c.stranded = map[regions.ReplicaID][]func(){}
@@ -60,7 +57,6 @@ func (c *cluster) strand(id regions.ReplicaID) {
 	c.touch()
 }
 
-// land gives a replica its node back.
 func (c *cluster) land(id regions.ReplicaID) {
 	waiting := c.stranded[id]
 	delete(c.stranded, id)
@@ -73,7 +69,7 @@ func (c *cluster) land(id regions.ReplicaID) {
 	c.touch()
 }
 
-// later is what the pod's node does after a while, or once it is back.
+// later runs a kubelet action after a delay, or once the node has recovered.
 func (p *pod) later(d time.Duration, do func()) {
 	p.after(d, func() {
 		if waiting, away := p.stranded[p.id]; away {
@@ -86,7 +82,6 @@ func (p *pod) later(d time.Duration, do func()) {
 
 func (p *pod) away() bool { return p.isAway(p.id) }
 
-// isAway tells whether a replica's node is lost.
 func (f *Fleet) isAway(id regions.ReplicaID) bool {
 	_, away := f.clusters[id.Cluster].stranded[id]
 	return away

@@ -12,12 +12,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// crew is the part of a fleet that knows which members and clusters come and go.
+// crew is the part of the simulator that queries and changes the database's membership.
 type crew struct{ *Fleet }
 
 type listsPort struct{ *run }
 
-// Write writes the list of members under its resourceVersion.
+// Write writes the member list with a resourceVersion precondition.
 func (p listsPort) Write(ctx context.Context, cluster string, list regions.MemberList) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "list", func() error {
@@ -35,14 +35,13 @@ func (p listsPort) Write(ctx context.Context, cluster string, list regions.Membe
 	})
 }
 
-// setList writes the ConfigMap with the list of members.
 func (c *cluster) setList(list regions.MemberList) {
 	list.ResourceVersion = strconv.Itoa(c.version + 1)
 	c.list = list
 	c.touch()
 }
 
-// LoseDisk deletes the volume of a replica, and lets time pass until its pod waits for that in vain.
+// LoseDisk deletes a replica's PV, and advances the clock until the recreated pod is unschedulable.
 func (f crew) LoseDisk(ctx context.Context, id regions.ReplicaID) {
 	f.do(func() {
 		f.spoil(id, func(v *volume) {
@@ -53,7 +52,7 @@ func (f crew) LoseDisk(ctx context.Context, id regions.ReplicaID) {
 	f.clock.Run(func() { f.clock.Wait(ctx, nil, f.opts.startTime+time.Minute) })
 }
 
-// spoil makes the disk of a replica useless. Its pod is made anew, and does not start.
+// spoil makes a replica's volume unusable and deletes its pod, which then fails to start.
 func (f crew) spoil(id regions.ReplicaID, how func(*volume)) {
 	f.logf("%s: its disk is spoilt", id)
 	how(f.diskOf(id))
@@ -63,7 +62,7 @@ func (f crew) spoil(id regions.ReplicaID, how func(*volume)) {
 	}
 }
 
-// Replace returns what is true in the fleet now, and the plan that gives a replica an empty disk.
+// Replace observes the simulator, and returns the input and the plan that gives a replica an empty volume.
 func (f crew) Replace(in planner.Input, id regions.ReplicaID) (planner.Input, *planner.Plan) {
 	in = f.Observe(in)
 	build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, id) }
@@ -75,7 +74,7 @@ func (f crew) Replace(in planner.Input, id regions.ReplicaID) (planner.Input, *p
 	return in, build(in)
 }
 
-// askMoves asks what a plan needs to know if members may come or go.
+// askMoves adds the query results that a plan needs in order to add or remove members.
 func (f crew) askMoves(in planner.Input) planner.Input {
 	if planner.AsksMembers(in) {
 		in.Observed = f.askMembers(in)
@@ -87,12 +86,11 @@ func (f crew) askMoves(in planner.Input) planner.Input {
 	return in
 }
 
-// denying returns those of the clusters in which volumes may not be changed.
 func (f crew) denying(clusters []string) []string {
 	return slices.DeleteFunc(clusters, func(name string) bool { return f.clusters[name] == nil || !f.clusters[name].volumesDenied })
 }
 
-// askMembers asks one replica of each cluster for the members of the database.
+// askMembers queries one replica of each cluster.
 func (f crew) askMembers(in planner.Input) []planner.Observation {
 	return f.databaseClient(in).Members(context.Background(), in)
 }

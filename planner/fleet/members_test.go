@@ -8,13 +8,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// with wants other numbers of replicas.
 func (w wanted) with(east, west, north int) wanted {
 	w.replicas = map[string]int{"east": east, "west": west, "north": north}
 	return w
 }
 
-// and wants one more change of the topology.
+// and adds a topology edit after the existing ones.
 func (w wanted) and(edit func(*regions.Topology)) wanted {
 	former := w.edit
 	w.edit = func(t *regions.Topology) {
@@ -26,34 +25,33 @@ func (w wanted) and(edit func(*regions.Topology)) wanted {
 	return w
 }
 
-// dynamic wants members that come and go.
 func dynamic(w wanted) wanted {
 	return w.and(func(t *regions.Topology) { t.Spec.Membership = regions.MembershipDynamic })
 }
 
-// lenient promises nothing while a replica is updated: three members could keep no promise, and the update comes before the others do.
+// lenient sets survive.whileUpdating to none. Three members tolerate no further failure during an update, and an update runs before new
+// members join.
 func lenient(w wanted) wanted {
 	return w.and(func(t *regions.Topology) { t.Spec.Survive.WhileUpdating = regions.FailureNone })
 }
 
-// threeMembers and fiveMembers are an etcd whose members come and go.
+// threeMembers and fiveMemberEtcd use dynamic membership.
 func threeMembers() wanted { return dynamic(wantEtcd(etcdOne)) }
 
 func fiveMembers() wanted { return threeMembers().with(2, 2, 1) }
 
-// fiveNodes and sevenNodes are a CockroachDB that is as small as it may be, and one with two nodes to spare.
+// fiveNodes is the smallest CockroachDB that meets the survival goal. sevenNodeCockroach has two spare nodes.
 func fiveNodes() wanted { return inFives(imageOne) }
 
 func sevenNodes() wanted { return fiveNodes().with(3, 2, 2) }
 
-// replace prepares `quorate replace`.
 func (f *fleet) replace(w wanted, id regions.ReplicaID, run string) *command {
 	f.t.Helper()
 	in, plan := f.Replace(f.input(w, run), id)
 	return f.command(in, plan, run)
 }
 
-// wipe deletes the claim of a replica and its pod, which comes back with an empty disk.
+// wipe deletes the PVC and pod of each replica, which returns with an empty volume.
 func (f *fleet) wipe(ids ...regions.ReplicaID) {
 	f.do(func() {
 		for _, id := range ids {
@@ -64,16 +62,15 @@ func (f *fleet) wipe(ids ...regions.ReplicaID) {
 	time.Sleep(time.Minute)
 }
 
-// losesVolume deletes the volume of a replica, whose claim is Lost then.
+// losesVolume deletes a replica's PV, which leaves its PVC in phase Lost.
 func (f *fleet) losesVolume(id regions.ReplicaID) { f.LoseDisk(f.t.Context(), id) }
 
-// spoils makes the disk of a replica useless in another way.
 func (f *fleet) spoils(id regions.ReplicaID, how func(*volume)) {
 	f.do(func() { f.spoil(id, how) })
 	time.Sleep(time.Minute)
 }
 
-// killedWhen runs a command, and kills it at its first write at which something is true.
+// killedWhen crashes the run before the first write at which the condition holds, and waits for its Leases to expire.
 func (f *fleet) killedWhen(c *command, now func() bool) {
 	f.t.Helper()
 	c.fault = func(string, int) fault {
@@ -88,7 +85,7 @@ func (f *fleet) killedWhen(c *command, now func() bool) {
 	time.Sleep(2 * leaseTTL)
 }
 
-// anyMember returns a condition: some member, present or former, is like that. It is asked under the lock.
+// anyMember returns a condition that holds if any current or removed member matches. Evaluate it with the mutex held.
 func (f *fleet) anyMember(is func(*entry) bool) func() bool {
 	return func() bool { return slices.ContainsFunc(f.database.roll, is) }
 }
@@ -99,7 +96,6 @@ func isGone(e *entry) bool { return e.gone }
 
 func isLearner(e *entry) bool { return e.learner }
 
-// isRefused checks that a plan is refused for a reason.
 func (f *fleet) isRefused(c *command, code string) {
 	f.t.Helper()
 	if !refused(c.plan, code) {
@@ -107,8 +103,8 @@ func (f *fleet) isRefused(c *command, code string) {
 	}
 }
 
-// regrouped checks the state in which every change of members ends: the members are the replicas of the topology, nothing is left on
-// record or open, and so many disks are kept. A negative number is any.
+// regrouped checks the state after a membership change: the members equal the topology's replicas, no change is pending, and the given
+// number of PVCs is retained. A negative number matches any count.
 func (f *fleet) regrouped(w wanted, kept int) {
 	f.t.Helper()
 	f.settled(w)
@@ -139,7 +135,7 @@ func (f *fleet) regrouped(w wanted, kept int) {
 	}
 }
 
-// atRest checks one cluster for regrouped, and returns how many disks it keeps.
+// atRest checks one cluster for assertMembersConverged, and returns its number of retained PVCs.
 func (c *cluster) atRest(f *fleet) (kept int) {
 	f.t.Helper()
 	state := c.state()
@@ -163,7 +159,6 @@ func (c *cluster) atRest(f *fleet) (kept int) {
 	return len(state.Kept)
 }
 
-// undisturbed checks that runs have taken down no replica but these.
 func (f *fleet) undisturbed(but ...regions.ReplicaID) {
 	f.t.Helper()
 	if others := slices.DeleteFunc(f.tookDown(), func(id regions.ReplicaID) bool { return slices.Contains(but, id) }); len(others) > 0 {
@@ -171,7 +166,7 @@ func (f *fleet) undisturbed(but ...regions.ReplicaID) {
 	}
 }
 
-// replaceAll replaces one replica after the other.
+// replaceAll replaces the replicas sequentially.
 func (f *fleet) replaceAll(w wanted, run string, ids ...regions.ReplicaID) {
 	f.t.Helper()
 	for _, id := range ids {
@@ -179,7 +174,7 @@ func (f *fleet) replaceAll(w wanted, run string, ids ...regions.ReplicaID) {
 	}
 }
 
-// leavingClaims prepares an apply with --leave-claims.
+// leavingClaims prepares an apply with --keep-pvc-names.
 func (f *fleet) leavingClaims(w wanted, run string) *command {
 	f.t.Helper()
 	in := f.input(w, run)

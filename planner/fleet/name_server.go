@@ -10,12 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// simNameServer is the name server inside one simulated cluster.
+// simNameServer is the DNS server inside one simulated cluster.
 type simNameServer struct {
 	account string // UID of its ServiceAccount
-	stands  bool   // its Deployment has come up
+	stands  bool   // its Deployment is available
 	tokens  map[string]simToken
-	silent  int // how many more questions it leaves unanswered
+	silent  int
 }
 
 type simToken struct {
@@ -23,10 +23,9 @@ type simToken struct {
 	issued  time.Time
 }
 
-// simLifetime is the lifetime of a simulated token.
 const simLifetime = 90 * 24 * time.Hour
 
-// installNameServer does what the name server's objects bring about.
+// installNameServer simulates the effect of applying one of the DNS server's objects.
 func (c *cluster) installNameServer(ref regions.ObjectRef) {
 	switch {
 	case ref.Kind == "ServiceAccount" && c.nameServer.account == "":
@@ -36,7 +35,7 @@ func (c *cluster) installNameServer(ref regions.ObjectRef) {
 	}
 }
 
-// nameServerState is nil if the topology has no name server inside the clusters.
+// nameServerState returns nil if the topology has no in-cluster DNS server.
 func (c *cluster) nameServerState() *regions.NameServerState {
 	if c.topology.NameServerInCluster() == nil {
 		return nil
@@ -65,7 +64,7 @@ func (c *cluster) nameServerState() *regions.NameServerState {
 
 type credentialsPort struct{ *run }
 
-// Issue asks each peer for a token, and writes those that it got.
+// Issue requests a token from each peer, and stores those that it received.
 func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
 	got := map[string]simToken{}
 	var failed error
@@ -93,7 +92,7 @@ func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []stri
 	}))
 }
 
-// Answers asks the name server inside a cluster: it must know every cluster.
+// Answers queries a cluster's DNS server, which must have read every cluster.
 func (r *run) Answers(ctx context.Context, cluster string) error {
 	if err := r.pause(ctx, time.Millisecond); err != nil {
 		return err
@@ -120,8 +119,8 @@ func (r *run) Answers(ctx context.Context, cluster string) error {
 	return nil
 }
 
-// named checks that every name server inside the clusters runs and can watch the others before the first replica of an
-// installation starts.
+// named checks that every in-cluster DNS server is running and can watch the other clusters before an installation starts its first
+// replica.
 func (r *run) named(op string) {
 	if r.topology.NameServerInCluster() == nil || r.database.initialised {
 		return

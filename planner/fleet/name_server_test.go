@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inside puts a name server into every cluster.
 func inside(t *regions.Topology) {
 	t.Spec.DNS.Publish = []regions.Publisher{{Serve: &regions.ServePublisher{
 		InCluster: &regions.InClusterServe{Image: "quorate:v1", Forwarder: "coredns:v1"},
@@ -53,8 +52,7 @@ func ranKinds(r *run, kind planner.Kind) (done, skipped int) {
 	return done, skipped
 }
 
-// TestNameServerInstalled: with name servers inside the clusters, and one that is slow to answer, the installation
-// gives all of them credentials and waits.
+// The installation issues credentials for every in-cluster DNS server, and waits for one that is slow to respond.
 func TestNameServerInstalled(t *testing.T) {
 	simulate(t, defaults(), func(f *fleet) {
 		f.clusters["east"].nameServer.silent = 5
@@ -76,8 +74,7 @@ func TestNameServerInstalled(t *testing.T) {
 	})
 }
 
-// TestCredentialsRenewed: after more than half of a lifetime an apply renews the tokens and takes nothing down. Before
-// that, and afterwards, there is nothing to do.
+// After half of the tokens' lifetime, an apply renews them without restarting a replica. Before and after that, the plan is empty.
 func TestCredentialsRenewed(t *testing.T) {
 	simulate(t, defaults(), func(f *fleet) {
 		w := wantInside(imageOne)
@@ -98,7 +95,6 @@ func TestCredentialsRenewed(t *testing.T) {
 	})
 }
 
-// TestCredentialsRenewedMeanwhile: tokens that somebody issued between plan and step are left alone.
 func TestCredentialsRenewedMeanwhile(t *testing.T) {
 	simulate(t, defaults(), func(f *fleet) {
 		w := wantInside(imageOne)
@@ -121,8 +117,7 @@ func TestCredentialsRenewedMeanwhile(t *testing.T) {
 	})
 }
 
-// TestCredentialsLost: if a token cannot be had, the run ends with an error and keeps the others, and the next run
-// issues the rest.
+// If a token request fails, the run fails but keeps the other tokens, and the next run issues the rest.
 func TestCredentialsLost(t *testing.T) {
 	for _, lost := range []fault{lostBefore, lostAfter} {
 		simulate(t, defaults(), func(f *fleet) {

@@ -7,12 +7,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nowhere is the node of a pod that waits for one.
+// nowhere is the node of an unscheduled pod.
 const nowhere = -1
 
 func nodeName(c *cluster, i int) string { return c.name + "-node-" + strconv.Itoa(i) }
 
-// zone is the zone of a node: the nodes go round the zones of the topology.
+// zone assigns nodes round-robin to the topology's availability zones.
 func (c *cluster) zone(i int) string {
 	zones := c.declared().Zones
 	if len(zones) == 0 {
@@ -21,7 +21,7 @@ func (c *cluster) zone(i int) string {
 	return zones[i%len(zones)]
 }
 
-// nodeCount is one more than there are pods in most clusters.
+// nodeCount is at least four, which leaves most clusters a spare node.
 func (c *cluster) nodeCount() int {
 	n := 4
 	for _, p := range c.pods {
@@ -43,7 +43,6 @@ func (c *cluster) nodes() []regions.NodeState {
 	return out
 }
 
-// cordon keeps new pods from a node, or lets them come again.
 func (c *cluster) cordon(node int, on bool) {
 	c.logf("%s cordoned: %t", nodeName(c, node), on)
 	if c.cordoned == nil {
@@ -57,7 +56,6 @@ func (c *cluster) cordon(node int, on bool) {
 	c.schedule()
 }
 
-// schedule gives nodes to pods that wait for one.
 func (c *cluster) schedule() {
 	for _, p := range c.sortedPods() {
 		if p.node == nowhere && !p.terminating && c.diskOf(p.id) != nil {
@@ -66,7 +64,7 @@ func (c *cluster) schedule() {
 	}
 }
 
-// settle gives a new pod its node: the one that it had before, if that takes it.
+// settle schedules a new pod, preferring its original node.
 func (p *pod) settle() {
 	p.node = nowhere
 	switch {
@@ -91,7 +89,8 @@ func (p *pod) settle() {
 	p.later(p.some(p.opts.startTime), p.start)
 }
 
-// bar is what keeps a node from taking the pod; empty: nothing. Its disk is in the zone where it began, and no two replicas share a node.
+// bar returns why a node cannot take the pod, or "". The pod's volume is in the zone of its original node, and no two replicas share a
+// node.
 func (p *pod) bar(node int) string {
 	if p.zone(node) != p.zone(p.seat()) {
 		return "where its volume cannot be mounted"
@@ -111,7 +110,7 @@ func (p *pod) bar(node int) string {
 	return ""
 }
 
-// place is where the pod could run if it were made anew.
+// place returns where the pod could run if it were recreated.
 func (p *pod) place() *regions.Place {
 	if p.bar(p.node) == "" {
 		return &regions.Place{Node: nodeName(p.cluster, p.node)}
@@ -123,8 +122,8 @@ func (p *pod) place() *regions.Place {
 	return regions.NewPlace(nodeName(p.cluster, p.node), bars)
 }
 
-// checkNode checks that no run takes down a replica that no node could take back, unless somebody said that nodes will
-// come. A run is not to blame if a node was cordoned after the decision.
+// checkNode checks that no run takes down a replica that cannot be rescheduled, unless the user said to expect new nodes. A node that was
+// cordoned after the decision is not a violation.
 func (i *invariants) checkNode(p *pod) {
 	place := p.place()
 	if place.Node != "" || i.expecting[p.lastWriter] {

@@ -2,5 +2,5 @@
 
 package fleet
 
-// raceEnabled: the race detector makes everything several times slower.
+// raceEnabled reports whether the race detector is on, which makes tests several times slower.
 const raceEnabled = false

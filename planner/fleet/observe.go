@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Observe is a consistent read of now.
+// Observe is a consistent read of the current state.
 func (r *run) Observe(ctx context.Context, cluster string) (regions.ClusterState, error) {
 	if err := r.pause(ctx, r.latency()); err != nil {
 		return regions.ClusterState{}, err
@@ -35,7 +35,7 @@ func (r *run) read(cluster string) (regions.ClusterState, error) {
 	return c.state(), nil
 }
 
-// Watch delivers late, and skips what changed again meanwhile.
+// Watch delivers states with a delay, and coalesces intermediate changes.
 func (r *run) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot {
 	out, wake := make(chan rollout.Snapshot, 1), make(chan struct{}, 1)
 	wake <- struct{}{}
@@ -52,17 +52,18 @@ func (r *run) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot
 			}
 			lag := time.Duration(0)
 			r.look(func() {
-				if lag = r.some(r.opts.watchLag); len(state.Record.Left) > 0 { // only the record tells which claims were left
+				// only the state ConfigMap shows which PVCs were left in place
+				if lag = r.some(r.opts.watchLag); len(state.Record.Left) > 0 {
 					state.Claims = r.clusters[cluster].claimStates()
 				}
 			})
-			state.Record, state.Lease, state.Authority, state.Certificates = regions.Record{}, nil, nil, nil // a watch has none of them
+			state.Record, state.Lease, state.Authority, state.Certificates = regions.Record{}, nil, nil, nil // these are not watched
 			state.MemberList, state.Kept, state.Claims = nil, nil, withoutEvents(state.Claims)
 			if r.pause(ctx, lag) != nil {
 				return
 			}
 			select {
-			case <-out: // nobody has taken the last one yet
+			case <-out: // drop the snapshot that was not received yet
 			default:
 			}
 			out <- rollout.Snapshot{State: state, Err: err}
@@ -71,7 +72,7 @@ func (r *run) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot
 	return out
 }
 
-// Lookup asks the name server.
+// Lookup queries the simulated DNS server.
 func (r *run) Lookup(ctx context.Context, name string) ([]string, error) {
 	if err := r.pause(ctx, time.Millisecond); err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// What a plan says about its length is about what a rehearsal takes, without its cost. Data is copied in no time here.
+// A plan's estimate is close to the duration of a rehearsal, but cheaper to compute. Copying data takes no time here.
 func TestPlansTakeAsLongAsTheySay(t *testing.T) {
 	t.Parallel()
 	first := wide(t, 9, imageOne)
@@ -39,7 +39,7 @@ func TestPlansTakeAsLongAsTheySay(t *testing.T) {
 	}
 }
 
-// The same is true of members that come, go and are replaced. How long their data takes to move is left open.
+// The estimate also holds for adding, removing and replacing members. It excludes the time to move their data.
 func TestChangesOfMembersTakeAsLongAsTheySay(t *testing.T) {
 	t.Parallel()
 	for name, sizes := range map[string][2]wanted{"etcd": {threeMembers(), fiveMembers()}, "cockroachdb": {fiveNodes(), sevenNodes()}} {

@@ -14,19 +14,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// own is a database that others have installed in east, with manifests for one cluster.
+// own is a database that was installed in east without quorate, from single-cluster manifests.
 type own struct {
-	base    string // one of ownCommands
+	base    string // a key of adoptedContainerCommands
 	spread  bool
 	survive string
-	size    string // of the disks; empty: 1Gi
-	tls     string // the content of spec.tls; empty: there are no certificates
+	size    string // the volume size; defaults to 1Gi
+	tls     string // the content of spec.tls; empty disables TLS
 }
 
-// ownBases is how the bases of these begin. Their overlays are rendered and built as those of users are.
+// ownBases marks the bases of adopted databases, whose overlays are really rendered and built with kustomize.
 const ownBases = "./own/"
 
-// ownCommands is how each base starts its database. With -spread it is what is left once the command follows spec.spread.
+// ownCommands is each base's container command. The -spread variants are rewritten for spec.spread.
 var ownCommands = map[string]string{
 	"etcd": `
           command: [/usr/local/bin/etcd]
@@ -107,7 +107,7 @@ spec:
           image: any%s
 `
 
-// adoptedEtcd and adoptedNodes are databases as `quorate adopt` describes them.
+// adoptedEtcd and adoptedCockroach return topologies as `quorate adopt` generates them.
 func adoptedEtcd(n int) wanted {
 	return wanted{database: "etcd", image: etcdOne, replicas: map[string]int{"east": n}, own: &own{base: "etcd", survive: "failure: node"}}
 }
@@ -116,17 +116,16 @@ func adoptedNodes(n int) wanted {
 	return wanted{image: imageOne, replicas: map[string]int{"east": n}, own: &own{base: "cockroachdb", survive: "failure: node, voters: 3"}}
 }
 
-// owning changes what the topology says of the user's own manifests.
 func (w wanted) owning(change func(*own)) wanted {
 	w.own = new(*w.own)
 	change(w.own)
 	return w
 }
 
-// renamed wants the same replicas with their names in the zone.
+// renamed enables spec.spread, which gives the same replicas names in the DNS zone.
 func (w wanted) renamed() wanted { return w.owning(func(o *own) { o.spread = true }) }
 
-// spreadTo wants them in three regions, of which any may fail.
+// spreadTo distributes the replicas over three regions, with the goal of surviving the loss of one.
 func (w wanted) spreadTo(east, west, north int) wanted {
 	return w.renamed().with(east, west, north).owning(func(o *own) {
 		if o.survive = "failure: region"; w.database == "" {
@@ -171,10 +170,10 @@ spec:
 	return text
 }
 
-// built has the YAML of each overlay that was built, by its files: that takes longer than most runs on the model.
+// built holds the YAML of each built overlay, keyed by its files. A build takes longer than most simulated runs.
 var built sync.Map
 
-// rendered returns the objects of each cluster. A base whose name ends in /SIZE has disks of that size.
+// rendered returns the objects of each cluster. A base whose name ends in /SIZE has volumes of that size.
 func rendered(topology *regions.Topology, opts options) map[string][]map[string]any {
 	base, size, sized := strings.Cut(strings.TrimPrefix(topology.Spec.Base, ownBases), "/")
 	if !sized {

@@ -2,7 +2,7 @@ package fleet
 
 import "quorate.dev/quorate/regions"
 
-// approve approves a run in regions that wait for somebody: a rehearsal waits for nobody.
+// approve approves a run in the given regions, because a rehearsal does not wait for approval.
 func (f *Fleet) approve(regions []string, run string) {
 	f.do(func() {
 		for _, c := range f.clusters {
@@ -15,7 +15,6 @@ func (f *Fleet) approve(regions []string, run string) {
 	})
 }
 
-// atAnyTime returns a topology without windows: a rehearsal waits for no time of day.
 func atAnyTime(topology *regions.Topology) *regions.Topology {
 	out := *topology
 	out.Spec.Rollout.Windows = nil

@@ -12,32 +12,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Trial is what is lost, and when.
+// Trial specifies which failure to inject, and when.
 type Trial struct {
 	Loss Loss
-	Step string        // the step under way then; empty: none is
-	Away time.Duration // how long a region, a zone or a node is lost
-	// Usual is how long the plan takes without a loss.
+	Step string        // the step during which it happens; empty for steady state
+	Away time.Duration // how long a region, zone or node stays down
+	// Usual is how long the plan takes without a failure.
 	Usual time.Duration
-	// Replaces is the replica that the plan replaces; zero: it is the plan of an apply.
+	// Replaces is the replica that the plan replaces, or zero for the plan of an apply.
 	Replaces regions.ReplicaID
 }
 
-// Outcome is how a loss ended.
+// Outcome is the result of a FailureScenario.
 type Outcome struct {
 	Loss Loss   `json:"loss"`
-	Step string `json:"step,omitempty"` // the step that was under way
-	// Exposure is what could still fail at the worst moment from then on; absent if the database had no data yet.
+	Step string `json:"step,omitempty"` // the step that was running
+	// Exposure is the lowest fault tolerance after the failure. It is nil if the database had no data yet.
 	Exposure *regions.Exposure `json:"exposure,omitempty"`
 	Outage   time.Duration     `json:"outage_ns"` // how long the database had no quorum
-	Runs     int               `json:"runs"`      // how often the command was started afterwards
-	Whole    time.Duration     `json:"whole_ns"`  // from the loss until everything was as the topology wants it
-	Late     time.Duration     `json:"late_ns"`   // how much later than without the loss
+	Runs     int               `json:"runs"`      // how often the command was re-run
+	Whole    time.Duration     `json:"whole_ns"`  // from the failure until the deployment matched the topology
+	Late     time.Duration     `json:"late_ns"`   // the delay that the failure added
 	Stuck    string            `json:"stuck,omitempty"`
 }
 
-// Worse orders outcomes, the worst first: those that never end, then by how long there was no quorum, by how little
-// could still fail, and by how late all was well.
+// Worse orders outcomes, worst first: those that never converge, then by downtime, quorum margin and delay.
 func (o Outcome) Worse(other Outcome) int {
 	never := func(o Outcome) int { return min(len(o.Stuck), 1) }
 	return cmp.Or(cmp.Compare(never(other), never(o)), cmp.Compare(other.Outage, o.Outage), cmp.Compare(o.slack(), other.slack()),
@@ -51,27 +50,27 @@ func (o Outcome) slack() int {
 	return o.Exposure.Slack
 }
 
-// mostRuns is more than any loss needs.
+// mostRuns is more than any failure needs.
 const mostRuns = 20
 
-// play is a trial under way.
+// play is a FailureScenario in progress.
 type play struct {
 	*Fleet
 	Trial
 	in     planner.Input
 	tell   func(rollout.Event)
 	began  time.Time
-	struck time.Time // zero: not yet
-	back   time.Time // when it will be back
-	ended  time.Time // the last run
+	struck time.Time // zero until the failure is injected
+	back   time.Time
+	ended  time.Time
 	runs   int
 }
 
-// Lose runs a plan and loses something meanwhile. Then it does what an operator would: it starts the same command
-// again, at once and when what was lost is back, until everything is as the topology wants it.
+// Lose runs a plan and injects a failure. Then it re-runs the command as an operator would, immediately and again after the recovery,
+// until the deployment matches the topology.
 func (f *Fleet) Lose(ctx context.Context, in planner.Input, plan *planner.Plan, t Trial, tell func(rollout.Event)) (Outcome, error) {
 	p := &play{Fleet: f, Trial: t, in: in, tell: tell, began: f.now()}
-	f.do(func() { f.opts.leaseTTL = leaseTTL }) // others want the lock now
+	f.do(func() { f.opts.leaseTTL = leaseTTL }) // later runs must be able to acquire the lock
 	var err error
 	if t.Step == "" {
 		f.do(p.strike)
@@ -87,7 +86,7 @@ func (f *Fleet) Lose(ctx context.Context, in planner.Input, plan *planner.Plan, 
 	return p.outcome(stuck), ctx.Err()
 }
 
-// watch passes events on, and causes the loss once its step begins.
+// watch forwards an event, and schedules the failure when its step starts.
 func (p *play) watch(r *run, e rollout.Event) {
 	p.tell(e)
 	if e.Step != p.Step || !p.struck.IsZero() || e.Type != rollout.EventStepStart && e.Type != rollout.EventStepSkip {
@@ -96,9 +95,9 @@ func (p *play) watch(r *run, e rollout.Event) {
 	p.struck = p.now()
 	moment := time.Duration(0)
 	if step := r.steps[e.Step]; step.Disruptive() {
-		moment = p.opts.startTime // its replica is away by then
+		moment = p.opts.startTime // the step's replica is down by then
 	}
-	p.back = p.struck.Add(moment + time.Millisecond) // if the run ends before that, it has to be repeated
+	p.back = p.struck.Add(moment + time.Millisecond) // a run that finishes earlier must be repeated
 	p.after(moment, func() {
 		p.strike()
 		if p.Loss.Part == PartRunner {
@@ -107,7 +106,7 @@ func (p *play) watch(r *run, e rollout.Event) {
 	})
 }
 
-// strike causes the loss. It runs under the lock.
+// strike must be called with the mutex held.
 func (p *play) strike() {
 	p.serve()
 	p.struck = p.now()
@@ -127,7 +126,7 @@ func (p *play) note(message string) {
 	p.tell(rollout.Event{Time: p.now(), Type: rollout.EventNote, Message: message})
 }
 
-// repeat starts the command again until there is nothing left to do. If that never happens, it returns why.
+// repeat re-runs the command until the plan is empty. If that never happens, it returns the reason.
 func (p *play) repeat(ctx context.Context, failed error) (stuck string) {
 	for p.runs < mostRuns && ctx.Err() == nil {
 		plan := p.replan(failed)
@@ -139,7 +138,7 @@ func (p *play) repeat(ctx context.Context, failed error) (stuck string) {
 			failed = p.execute(ctx, plan)
 		case p.now().Before(p.back):
 			p.wait(ctx, p.back.Sub(p.now()))
-		case len(plan.Refusals) > 0 && settled: // until then it may only be refused for replicas that are coming back
+		case len(plan.Refusals) > 0 && settled: // an earlier refusal may be due to recovering replicas
 			return plan.Refusals[0].Message
 		case !p.allUpSince.IsZero():
 			return ""
@@ -152,7 +151,7 @@ func (p *play) repeat(ctx context.Context, failed error) (stuck string) {
 	return fmt.Sprintf("the command was re-run %d times; the last error was: %v", p.runs, failed)
 }
 
-// replan plans the same command again. After a replacement that has ended well, an apply tells whether anything is left to do.
+// replan plans the same command again. After a successful replacement, it plans an apply to find any remaining work.
 func (p *play) replan(failed error) (plan *planner.Plan) {
 	if p.Replaces != (regions.ReplicaID{}) && failed != nil {
 		p.in, plan = p.Replace(p.in, p.Replaces)

@@ -10,12 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// pod is one pod and what its kubelet does.
+// pod is one pod and the behaviour of its kubelet.
 type pod struct {
 	*set
 	id          regions.ReplicaID
 	uid         string
-	node        int // its number in the cluster, or nowhere
+	node        int // the node's index, or noNode
 	revision    string
 	image       string
 	phase       string
@@ -24,17 +24,17 @@ type pod struct {
 	terminating bool
 	ip          string
 	waiting     string
-	trusts      string // whom it trusted as it started
-	files       known  // the files that its kubelet has brought, if others issue its certificates
-	reads       known  // what it has read of them
+	trusts      string // the CA bundle
+	files       known  // as last synced by the kubelet
+	reads       known  // as last read by the database
 	gone        bool
-	taken       time.Time     // by hand
-	evicted     bool          // this was allowed, and is about to happen
-	loose       bool          // its set was deleted without it
-	mountedAll  bool          // its kubelet has mounted its volumes
-	disk        *volume       // that it has mounted; nil: it has not started
-	backOff     time.Duration // since its container last failed
-	given       bool          // a person named the replica, so its disk may go
+	taken       time.Time
+	evicted     bool // an eviction was admitted and is imminent
+	loose       bool
+	mountedAll  bool
+	disk        *volume       // nil until the container starts
+	backOff     time.Duration // the current restart delay
+	given       bool          // the user approved discarding its volume
 }
 
 func (p *pod) up() bool { return p.phase == "Running" && p.ready && !p.terminating && p.waiting == "" }
@@ -63,8 +63,7 @@ func (p *pod) state() regions.PodState {
 	return state
 }
 
-// seat is the pod's number in its cluster, counted round the zones. The node with that number is where the pod began,
-// and no other pod begins there.
+// seat returns the index of the node that the pod first ran on. Pods are spread round-robin over the zones, each on its own node.
 func (p *pod) seat() int {
 	declared := p.declared()
 	pools, zones := p.topology.Pools(declared), max(1, len(declared.Zones))
@@ -76,7 +75,6 @@ func (p *pod) seat() int {
 	return zones*(len(pools)*round+at) + zone
 }
 
-// create makes a replica's pod at a revision.
 func (s *set) create(ordinal int, revision string) {
 	s.address++
 	p := &pod{
@@ -89,7 +87,6 @@ func (s *set) create(ordinal int, revision string) {
 	p.settle()
 }
 
-// service is the name of the Service that governs the set.
 func (s *set) service() string {
 	spec, _ := s.object["spec"].(map[string]any)
 	name, _ := spec["serviceName"].(string)
@@ -105,7 +102,7 @@ func (s *set) templateNamed(revision string) map[string]any {
 	return nil
 }
 
-// start pulls the image and runs it, or fails again and again.
+// start pulls the image and runs it, and retries after a failure.
 func (p *pod) start() {
 	if p.terminating || p.gone {
 		return
@@ -140,13 +137,13 @@ func (p *pod) start() {
 	p.becomeReady()
 }
 
-// Why a container waits.
+// The reasons for which a container waits.
 const (
 	crashLoop   = "CrashLoopBackOff"
 	configError = "CreateContainerConfigError"
 )
 
-// refusal returns why the pod's process does not start, or ends at once; empty: it runs.
+// refusal returns the container's waiting reason, or "" if the process runs.
 func (p *pod) refusal() string {
 	if !p.disk.whole() || p.disk.full {
 		return crashLoop
@@ -154,7 +151,7 @@ func (p *pod) refusal() string {
 	return p.played.admits(p)
 }
 
-// fail ends the pod's process. Its kubelet tries again: after ten seconds at first, and at last every five minutes.
+// fail stops the pod's process. The kubelet retries after ten seconds, and backs off to five minutes in a crash loop.
 func (p *pod) fail(waiting string) {
 	if p.terminating || p.gone {
 		return
@@ -173,20 +170,18 @@ func (p *pod) fail(waiting string) {
 	p.later(pause, p.start)
 }
 
-// unready makes the readiness probe fail.
 func (p *pod) unready() {
 	p.ready = false
 	p.touch()
 	p.poke()
 }
 
-// alive tells whether the pod's process runs.
 func (p *pod) alive() bool { return p.phase == "Running" && p.waiting == "" && !p.away() }
 
-// retired is why a pod is deleted whose replica a run has let go.
+// retired is the cause of deletion of a pod whose replica a run has removed.
 const retired = "retired"
 
-// whyUnwanted says who has made the pod's set too small for it.
+// whyUnwanted returns whether a run or a manual change scaled the pod's StatefulSet down.
 func (p *pod) whyUnwanted() string {
 	if disk := p.diskOf(p.id); disk == nil || disk.retired {
 		return retired
@@ -194,10 +189,10 @@ func (p *pod) whyUnwanted() string {
 	return "hand"
 }
 
-// becomeReady is the readiness probe: the database answers once it is initialised.
+// becomeReady makes the pod ready after a delay, provided that the database is initialised.
 func (p *pod) becomeReady() {
 	if !p.database.initialised && !p.opts.selfReady && !p.unattended {
-		return // the initialisation calls this again
+		return // initialiseDatabase calls this again
 	}
 	p.later(p.some(p.opts.startTime), func() {
 		if p.terminating || p.gone || p.ready || p.waiting != "" {
@@ -218,13 +213,13 @@ func (p *pod) becomeReady() {
 	})
 }
 
-// remove deletes a pod with its grace period; why says who did it.
+// remove deletes a pod with its grace period. cause identifies who deleted it.
 func (s *set) remove(p *pod, why string) {
 	if p.terminating || p.gone {
 		return
 	}
 	s.logf("%s deleted: %s", p.id, why)
-	if why != "destroy" && why != retired { // nothing is promised of it any more
+	if why != "destroy" && why != retired { // the survival goal no longer covers those
 		s.takenDown(p, why)
 	}
 	p.terminating = true
@@ -242,13 +237,13 @@ func (s *set) remove(p *pod, why string) {
 		s.touch()
 		s.schedule()
 		s.endNamespace()
-		if now := s.sets[s.setName]; now != nil { // which may have been made anew meanwhile
+		if now := s.sets[s.setName]; now != nil { // it may have been recreated
 			now.poke()
 		}
 	})
 }
 
-// publish tells the name server, which answers with it later.
+// publish updates the pod's DNS record after a delay.
 func (p *pod) publish() {
 	ip := p.ip
 	if p.gone {
@@ -259,7 +254,7 @@ func (p *pod) publish() {
 			return
 		}
 		if ip != "" && p.gone {
-			return // it could arrive after the news of the pod's end
+			return // the update could arrive after the pod's deletion
 		}
 		p.database.published[p.name()] = ip
 	})

@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A name server hears of a pod in order: the address of its last start does not arrive after its end.
+// The address of a pod that has just started must not reach the DNS server after the pod's deletion.
 func TestTheNameOfAPodThatEndsAsItStarts(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Replicas are placed as they are declared, each on a node of its own: what a rehearsal says about failures depends on
-// it.
+// The failures that a rehearsal reports depend on this placement.
 func TestEveryReplicaHasItsNode(t *testing.T) {
 	for _, file := range []string{"pools.yaml", "bank.yaml"} {
 		data, err := os.ReadFile("../../regions/testdata/good/" + file)

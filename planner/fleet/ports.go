@@ -16,8 +16,8 @@ import (
 
 type objectsPort struct{ *run }
 
-// Apply is a server-side apply. For a StatefulSet it refuses what would move pods, or would leave replicas without an
-// owner, as regions/kube does.
+// Apply simulates a server-side apply. Like regions/kube, it rejects a StatefulSet write that would restart pods or leave the replica
+// count without a field manager.
 func (p objectsPort) Apply(ctx context.Context, cluster string, object map[string]any, _ rollout.Takeover) error {
 	c, ref := p.clusters[cluster], planner.RefOf(object)
 	return p.write(ctx, c, "apply "+ref.Kind, func() error {
@@ -33,7 +33,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 		p.permitted(cluster, "apply "+ref.String())
 		if s := c.sets[ref.Name]; ref.Is("StatefulSet") {
 			switch {
-			case s == nil: // somebody may have deleted it since it was seen
+			case s == nil: // it may have been deleted since it was read
 				return fmt.Errorf("apply %s: it does not exist", ref)
 			case !s.rolloutOwned:
 				return fmt.Errorf("apply %s: no field manager owns its replicas and partition", ref)
@@ -61,7 +61,7 @@ func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.Obj
 		}
 		c.finalizers.deleteObject(ref.Kind, ref.Name, func() {
 			delete(c.objects, ref)
-			switch ref.Name { // the model keeps what these contain
+			switch ref.Name { // the simulator stores their content separately
 			case regions.CertificatesName(p.topology.Metadata.Name):
 				c.certificates = nil
 			case regions.MemberListName(p.topology.Metadata.Name):
@@ -78,7 +78,7 @@ func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.Obj
 
 type podsPort struct{ *run }
 
-// Delete deletes exactly the pod that was seen.
+// Delete deletes the pod with a UID precondition.
 func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodState) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "delete-pod", func() error {
@@ -108,7 +108,7 @@ func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodSt
 	})
 }
 
-// Exec runs a command where the pod runs.
+// Exec runs a command in a running pod.
 func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
 	c := p.clusters[id.Cluster]
 	var result rollout.ExecResult
@@ -150,14 +150,14 @@ type recordsPort struct{ *run }
 func (p recordsPort) Update(ctx context.Context, cluster string, change func(*regions.Record) error) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "record", func() error {
-		record := c.record // what it refers to is replaced, never changed
+		record := c.record // a shallow copy suffices: referenced values are replaced, not mutated
 		record.Moves = slices.Clone(record.Moves)
 		if err := change(&record); err != nil {
 			return err
 		}
 		p.locks(cluster, "record")
 		facts := record
-		// how far the run came is no fact that it acts on
+		// A run's own progress needs no journal entry.
 		facts.Runs, facts.Epoch, facts.Topologies, facts.Changes = c.record.Runs, c.record.Epoch, c.record.Topologies, c.record.Changes
 		if !reflect.DeepEqual(facts, c.record) {
 			p.permitted(cluster, "record")
@@ -166,7 +166,7 @@ func (p recordsPort) Update(ctx context.Context, cluster string, change func(*re
 			p.ballots++
 		}
 		record.Exists = true
-		c.record = record // no watch shows this
+		c.record = record // not visible to watches
 		return nil
 	})
 }
@@ -175,13 +175,12 @@ type leasesPort struct{ *run }
 
 const leaseTTL = 30 * time.Second
 
-// takenLease is the error of a Lease that another run has.
 type takenLease struct{ holder string }
 
 func (t takenLease) Error() string  { return "held by run " + t.holder }
 func (t takenLease) HeldBy() string { return t.holder }
 
-// Acquire takes a free Lease, waits out a dead holder, and gives up on a live one.
+// Acquire takes a free Lease, waits for that of a dead holder to expire, and fails if the holder is alive.
 func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
 	c := p.clusters[cluster]
 	var since time.Time

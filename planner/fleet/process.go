@@ -15,16 +15,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fault is what happens to one write.
+// fault is a fault injected into one write.
 type fault int
 
 const (
-	fine        fault = iota
-	changed           // refused: the object has changed
-	lostBefore        // an error, and not applied
-	lostAfter         // an error, and applied
-	crashBefore       // the process dies before the write is sent
-	crashAfter        // the process dies when it was applied
+	fine       fault = iota
+	changed          // rejected with a conflict
+	lostBefore       // fails, and is not applied
+	lostAfter        // fails, but is applied
+	crashBefore
+	crashAfter
 )
 
 var (
@@ -32,7 +32,7 @@ var (
 	errLost  = errors.New("connection reset")
 )
 
-// run is one process running the engine: its ports, its journal, its faults.
+// run is one quorate process that runs the engine, with its ports, journal and injected faults.
 type run struct {
 	*Fleet
 	id           string
@@ -40,23 +40,23 @@ type run struct {
 	dead         bool
 	writes       int
 	fault        func(op string, number int) fault
-	entries      []journal.Entry          // what is on its disk
-	intents      map[string]journal.Entry // the last one of each cluster
-	open         map[string]journal.Entry // steps intended and not ended
-	oldestUsable map[string]int           // no picture older than this may decide anything
+	entries      []journal.Entry
+	intents      map[string]journal.Entry // by cluster
+	open         map[string]journal.Entry // steps with an intent but no outcome
+	oldestUsable map[string]int           // by cluster: no decision may rest on an older read
 	on           func(rollout.Event)
 	steps        map[string]planner.Step
-	away         map[string]bool // clusters that did not answer when it was planned
-	without      []string        // regions whose vote on the lock it does not need
+	away         map[string]bool // unreachable or evacuated when it was planned
+	without      []string        // excluded from the lock quorum
 	epoch        int
 	locked       grip
-	mistaken     string              // its watch shows an empty cluster, since another one answers it
-	stood        bool                // the database did not serve when it began
-	returns      bool                // it brings back what a drill took away
-	removes      []regions.ReplicaID // these leave for good, and may be down
-	enlarged     []*claim            // those that it has asked to grow
-	replaces     bool                // it gives a replica an empty disk
-	installs     bool                // it installs: a static cluster may come to serve while it still starts members
+	mistaken     string // a cluster whose watch reaches a different, empty cluster
+	stood        bool
+	returns      bool
+	removes      []regions.ReplicaID // these may be down
+	enlarged     []*claim
+	replaces     bool
+	installs     bool // a static cluster may start serving while members are still starting
 }
 
 func (r *run) ports() rollout.Ports {
@@ -85,7 +85,6 @@ func (r *run) emit(e rollout.Event) {
 	}
 }
 
-// pause takes time, outside the lock.
 func (f *Fleet) pause(ctx context.Context, d time.Duration) error {
 	if !f.clock.Wait(ctx, nil, d) {
 		return ctx.Err()
@@ -93,7 +92,7 @@ func (f *Fleet) pause(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// maxLatency is how long a request, or its answer, is on its way at most.
+// maxLatency bounds the one-way latency of a request or response.
 const maxLatency = 20 * time.Millisecond
 
 func (r *run) latency() time.Duration {
@@ -102,7 +101,7 @@ func (r *run) latency() time.Duration {
 	return r.some(maxLatency)
 }
 
-// write does every write: it takes time on both ends, may fail, and may be the process's last.
+// write is the path of every write. It adds latency in both directions, and may fail or crash the process.
 func (r *run) write(ctx context.Context, c *cluster, op string, apply func() error) error {
 	if err := r.pause(ctx, r.latency()); err != nil {
 		return err
@@ -141,8 +140,8 @@ func (r *run) applied(c *cluster, op string, apply func() error) error {
 	}
 	err := apply()
 	switch op {
-	case "record", "refuse-evictions", "allow-evictions": // the cluster's objects do not show these
-	case "exec": // the database is in all clusters
+	case "record", "refuse-evictions", "allow-evictions": // not part of the cached cluster state
+	case "exec": // the database spans all clusters
 		r.changes++
 	default:
 		c.stir()
@@ -155,12 +154,12 @@ func (r *run) applied(c *cluster, op string, apply func() error) error {
 		return r.crash()
 	case lostAfter:
 		return errLost
-	default: // it went well, or has returned above
+	default: // no fault, or handled above
 	}
 	return err
 }
 
-// crash is kill -9: nothing of this process happens any more.
+// crash simulates kill -9.
 func (r *run) crash() error {
 	r.logf("  [%s] dies", r.id)
 	r.faulty = true
@@ -169,7 +168,7 @@ func (r *run) crash() error {
 	return errCrash
 }
 
-// Append is durable when it returns.
+// Append writes a journal entry durably.
 func (r *run) Append(e journal.Entry) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -187,7 +186,7 @@ func (r *run) Append(e journal.Entry) error {
 	if e.Event == journal.StepIntended {
 		r.intents[e.Cluster] = e
 	}
-	e.Seen = nil // only the last intent's pictures are asked for again
+	e.Seen = nil // only the last intent's resource versions are needed later
 	r.entries = append(r.entries, e)
 	switch e.Event {
 	case journal.StepIntended:
@@ -198,7 +197,7 @@ func (r *run) Append(e journal.Entry) error {
 		for name, c := range r.clusters {
 			r.oldestUsable[name] = c.version
 		}
-	default: // the others open and end nothing
+	default: // other entries neither open nor close a step
 	}
 	if f == crashAfter {
 		return r.crash()
@@ -208,7 +207,7 @@ func (r *run) Append(e journal.Entry) error {
 
 type setsPort struct{ *run }
 
-// Install creates a set with room for the pods that run without one. Its partition is held, and the engine owns it.
+// Install creates a StatefulSet with enough replicas to adopt its orphaned pods. The partition is pinned, and owned by the engine.
 func (p setsPort) Install(ctx context.Context, cluster string, object map[string]any, partition int) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "install", func() error {
@@ -237,7 +236,7 @@ func (p setsPort) Install(ctx context.Context, cluster string, object map[string
 	})
 }
 
-// SetRollout writes under a resourceVersion.
+// SetRollout writes the replica count and partition with a resourceVersion precondition.
 func (p setsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int, version string) (string, error) {
 	c := p.clusters[cluster]
 	after := ""
@@ -280,7 +279,7 @@ func (p setsPort) SetRollout(ctx context.Context, cluster, pool string, replicas
 	return after, err
 }
 
-// freed returns the replicas that a lower partition lets the controller replace.
+// freed returns the replicas that the controller would replace at a lower partition.
 func (r *run) freed(s *set, partition int) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	update := s.revisionFor(s.spec.template)

@@ -18,11 +18,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// layout is a topology as people write it.
+// layout are the parameters of a generated topology file.
 type layout struct {
 	profile, image, locality, failure, gate string
 	inCluster                               bool
-	replicas                                [][]int // of each region's clusters
+	replicas                                [][]int // by region, then by cluster
 }
 
 func (l layout) text() string {
@@ -61,7 +61,7 @@ spec:
 	return out.String()
 }
 
-// input makes the input of a plan from the text, as the commands do; it returns false if validation refuses the text.
+// input parses, renders and builds the topology as the CLI does. It returns false if validation fails.
 func (l layout) input(t testing.TB) (planner.Input, bool) {
 	topology, problems := regions.Parse([]byte(l.text()), "topology.yaml")
 	if len(problems.Errors()) > 0 {
@@ -104,8 +104,8 @@ func layouts(t *rapid.T) layout {
 	return l
 }
 
-// Whatever validation accepts can be installed, upgraded and grown on a model: no rule is broken, and nothing is left
-// to do afterwards. If a plan is refused, it is so before it runs.
+// Every valid topology can be installed, upgraded and scaled up in the simulator, without a refusal or an invariant violation, and the
+// next plan is empty.
 func TestRehearsalsOfAnyTopology(t *testing.T) {
 	t.Parallel()
 	random, tried := rapid.Custom(layouts), 0
@@ -124,7 +124,7 @@ func TestRehearsalsOfAnyTopology(t *testing.T) {
 			rehearse(t, model, in, "upgrade")
 		}
 		l.replicas[0][0]++
-		if in, valid = l.input(t); valid && l.profile != "etcd" { // its members are fixed
+		if in, valid = l.input(t); valid && l.profile != "etcd" { // etcd has static membership here
 			rehearse(t, model, in, "grow")
 		}
 	}
@@ -151,7 +151,7 @@ func rehearse(t testing.TB, model *fleet.Fleet, in planner.Input, run string) {
 	}
 }
 
-// A database grows to several times its size: replicas that are still to come have no vote yet.
+// A database scales up to several times its size. Replicas that have not joined yet must not count as voters.
 func TestRehearsalOfGrowthIntoMoreRegions(t *testing.T) {
 	t.Parallel()
 	l := layout{profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "zone", gate: "20s", replicas: [][]int{{3}}}
@@ -163,8 +163,7 @@ func TestRehearsalOfGrowthIntoMoreRegions(t *testing.T) {
 	rehearse(t, model, in, "grow")
 }
 
-// The replicas of a database that was taken over know one another by names of their own, and the database reports them
-// by these names.
+// The replicas of an adopted database advertise their own DNS names, and the database reports them by those names.
 func TestRehearsalOfADatabaseWithNamesOfItsOwn(t *testing.T) {
 	t.Parallel()
 	l := layout{

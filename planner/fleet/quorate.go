@@ -64,7 +64,7 @@ func (f *Fleet) queryForPlan(in planner.Input) planner.Input {
 	})
 }
 
-// runs tells whether a command can be run in the pod; nil: there is none.
+// runs returns false for a nil pod.
 func (p *pod) runs() bool {
 	return p != nil && p.alive() && !p.database.refused[p.id]
 }

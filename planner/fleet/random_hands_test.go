@@ -2,14 +2,13 @@ package fleet
 
 import "quorate.dev/quorate/regions"
 
-// What people do by hand in random histories, between two runs and while one lasts.
+// This file has the manual changes that random histories make during and between runs.
 
-// hand does one thing somewhere: it deletes a StatefulSet with or without its pods, or restores from a backup what
-// belongs to one, without the set itself.
+// hand deletes a StatefulSet with or without its pods, or simulates a restore from a backup that lacks the StatefulSet.
 func (h *hazards) hand() {
 	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
 	if s := c.sets["bank"]; s != nil && s.spec.replicas == 0 && h.etcd() != nil {
-		return // a plan would be refused: a person has to say whether its members ever started
+		return // the plan would be refused until the user confirms whether its members ever started
 	}
 	switch h.rng.IntN(4) {
 	case 0:
@@ -18,19 +17,19 @@ func (h *hazards) hand() {
 		c.cascade("bank")
 	case 2:
 		c.orphan("bank")
-		if p := c.pods["bank-0"]; p != nil { // a backup that has all but the first
+		if p := c.pods["bank-0"]; p != nil { // a backup without the first pod
 			p.remove(p, "hand")
 		}
-	case 3: // a backup that has the replicas, but not yet what quorate recorded
+	case 3: // a backup with the pods, but without the state ConfigMap
 		c.orphan("bank")
-		if len(c.record.Returning) == 0 { // otherwise it alone would know how many replicas have yet to come back
+		if len(c.record.Returning) == 0 { // otherwise it is the only record of the replicas that must return
 			c.record = regions.Record{}
 		}
 		c.touch()
 	}
 }
 
-// enlarge gives a claim the size of the topology before a run comes to it.
+// enlarge expands a PVC to the topology's size before a run does.
 func (h *hazards) enlarge() {
 	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
 	size := h.topology.Spec.Storage.Size
@@ -40,8 +39,8 @@ func (h *hazards) enlarge() {
 	}
 }
 
-// lose deletes data somewhere, between two runs: a volume claim whose pod runs on, or everything in a cluster. The
-// others have copies of the data, unless somebody took data away before, or each member has its own.
+// lose deletes a running pod's PVC, or a cluster's whole namespace, between runs. It does so only for CockroachDB, and only while the
+// other replicas have copies of all data.
 func (h *hazards) lose() {
 	if h.etcd() != nil || len(h.database.underReplicated(h.now())) > 0 {
 		return

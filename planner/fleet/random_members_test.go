@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// In a random history of faults members come, go and are replaced: the rules are kept, and once the faults end the same commands end
-// well. One seed alone is tried by its name, with QUORATE_SEEDS at least 15 times as large.
+// Members are added, removed and replaced under random faults. The invariants hold, and the same commands succeed once the faults stop.
+// To run one seed, select its subtest and set QUORATE_SEEDS to more than 15 times the seed.
 func TestRandomMembers(t *testing.T) {
 	t.Parallel()
 	histories := max(2, (seeds(t)+14)/15)
@@ -38,12 +38,12 @@ func historyOfMembers(t *testing.T, seed uint64) {
 		at := rng.IntN(len(sizes))
 		h.until(sizes[at], "install")
 		for i := range 3 {
-			time.Sleep(time.Minute) // virtual: what was deleted by hand is back
+			time.Sleep(time.Minute) // let manually deleted pods return
 			id := fmt.Sprint("c", i)
 			switch next := (at + 1 + rng.IntN(len(sizes)-1)) % len(sizes); rng.IntN(4) {
 			case 0:
 				h.replaces(sizes[at], id)
-			case 1: // somebody changes their mind
+			case 1: // the user reverts the change
 				h.attempt(h.prepare(sizes[next], id+"-regretted"))
 				h.until(sizes[at], id)
 			default:
@@ -57,7 +57,7 @@ func historyOfMembers(t *testing.T, seed uint64) {
 	})
 }
 
-// attempt runs a command once under faults, unless it is refused, and tells whether it ended well.
+// attempt runs a command once with faults, unless it is refused, and reports whether it succeeded.
 func (h *hazards) attempt(c *command) bool {
 	c.fault, c.on = h.fault, h.event
 	ended := len(c.plan.Refusals) == 0 && c.execute() == nil
@@ -66,8 +66,8 @@ func (h *hazards) attempt(c *command) bool {
 	return ended
 }
 
-// replaces loses the disk of some replica, and repeats `quorate replace` under faults a few times, then without. An apply brings back
-// what people have deleted meanwhile.
+// replaces deletes a random replica's PV and runs `quorate replace` a few times with faults, then without. An apply recreates any
+// StatefulSet that was deleted in the meantime.
 func (h *hazards) replaces(w wanted, run string) {
 	h.mustApply(w, run+"-whole")
 	replicas := w.topology(h.t).Replicas()
@@ -79,12 +79,11 @@ func (h *hazards) replaces(w wanted, run string) {
 		}
 	}
 	if h.lacksSets(id) {
-		_ = h.apply(w, run+"-sets") // which may wait for the replica in vain
+		_ = h.apply(w, run+"-sets") // it may time out waiting for the replica
 	}
 	h.must(h.replace(w, id, run+"-calm"))
 }
 
-// lacksSets tells whether somebody has deleted a StatefulSet.
 func (h *hazards) lacksSets(id regions.ReplicaID) (lacks bool) {
 	h.look(func() {
 		for _, c := range h.clusters {

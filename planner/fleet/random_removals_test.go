@@ -15,9 +15,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestRandomRemovals scales and replaces under scale-in protection, with stale topology files, forged state in one cluster, quotas,
-// denied writes, pauses and kills. No member is removed without approval, no intact volume is discarded without a quorum (checkGivenUp),
-// and following the printed advice always ends in a healthy deployment.
+// The test scales and replaces under scale-in protection, with stale topology files, forged state in one cluster, quotas, denied writes,
+// pauses and crashes. No member is removed without approval, no intact volume is discarded without quorum, and following the printed
+// hints always leads to a healthy deployment.
 func TestRandomRemovals(t *testing.T) {
 	t.Parallel()
 	histories := max(2, (seeds(t)+9)/10)
@@ -41,7 +41,7 @@ func TestRandomRemovals(t *testing.T) {
 	}
 }
 
-// operator runs commands, and after a failure does only what the advice says.
+// operator runs commands, and after a failure does only what the printed hint says.
 type operator struct {
 	*fleet
 	rng  *rand.Rand
@@ -49,7 +49,7 @@ type operator struct {
 	runs int
 }
 
-// invocation is a command line: an apply, or a replace if it names a replica.
+// invocation is an apply, or a replace if it names a replica.
 type invocation struct {
 	replace      regions.ReplicaID
 	allowRemoval []string
@@ -90,7 +90,7 @@ func (o *operator) runUnapproved(file wanted) {
 	}
 }
 
-// executeChecked runs a command, and fails the test if it starts to remove a member of a cluster that is not approved.
+// executeChecked runs a command, and fails the test if it starts to remove a member of an unapproved cluster.
 func (o *operator) executeChecked(c *command, approved []string) error {
 	var before roll
 	o.look(func() { before = slices.DeleteFunc(o.database.roll.present(), isLeaving) })
@@ -121,10 +121,10 @@ func (o *operator) forgeState() {
 	})
 }
 
-// tryWithoutQuorum runs a replace while the first replica of each cluster is down too.
+// tryWithoutQuorum runs a replace while the first replica of each cluster is also down.
 func (o *operator) tryWithoutQuorum(id regions.ReplicaID) {
 	if o.file.database != "" {
-		return // an etcd without a quorum lists no members
+		return // etcd cannot list its members without quorum
 	}
 	down := []regions.ReplicaID{id, bankIn("east", 0), bankIn("west", 0), bankIn("north", 0)}
 	o.setReady(false, down...)
@@ -134,7 +134,7 @@ func (o *operator) tryWithoutQuorum(id regions.ReplicaID) {
 	o.setReady(true, down...)
 }
 
-// addObstacle installs a quota without room or an admission policy in one cluster.
+// addObstacle installs an exhausted ResourceQuota or an admission policy in one cluster.
 func (o *operator) addObstacle() {
 	name := pick(o.rng, o.names())
 	c := o.clusters[name]
@@ -158,7 +158,7 @@ func (o *operator) removeObstacles() {
 	})
 }
 
-// disturb makes a planned run meet an admission policy, a pause or a kill.
+// disturb may subject a planned run to an admission policy, a pause or a crash.
 func (o *operator) disturb(c *command) {
 	at := 1 + o.rng.IntN(60)
 	switch o.rng.IntN(4) {
@@ -181,7 +181,7 @@ func (o *operator) disturb(c *command) {
 	}
 }
 
-// followAdvice runs a command until it succeeds. Its first attempts meet obstacles.
+// followAdvice runs a command until it succeeds. The first attempts may be blocked or interrupted.
 func (o *operator) followAdvice(call invocation) {
 	if o.rng.IntN(2) == 0 {
 		o.addObstacle()
@@ -236,7 +236,7 @@ func (o *operator) prepareCall(call invocation) *command {
 
 var allowRemovalFlag = regexp.MustCompile(`--allow-removal (\w+)`)
 
-// takeAdvice uses the flags and commands that the advice names, and returns the next command line.
+// takeAdvice uses the flags and commands that the hint names, and returns the next command line.
 func (o *operator) takeAdvice(call invocation, code, advice string) invocation {
 	o.do(func() { o.logf("advice (%s): %s", code, advice) })
 	switch {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// seeds is how many random histories are tried; QUORATE_SEEDS sets another number.
+// seeds returns the number of random histories to run. QUORATE_SEEDS overrides it.
 func seeds(t *testing.T) int {
 	if text := os.Getenv("QUORATE_SEEDS"); text != "" {
 		n, err := strconv.Atoi(text)
@@ -31,8 +31,7 @@ func seeds(t *testing.T) int {
 	return 60
 }
 
-// In a random history of faults the invariants stay true, and once the faults end the same command ends well.
-// QUORATE_SEED tries one seed alone.
+// The invariants hold under random faults, and the same command succeeds once the faults stop. QUORATE_SEED selects a single seed.
 func TestRandomHistories(t *testing.T) {
 	first, last := 1, seeds(t)
 	if text := os.Getenv("QUORATE_SEED"); text != "" {
@@ -56,11 +55,9 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
-// mostFaults is more than any history has.
 const mostFaults = 1 << 20
 
-// shortest tries a history that broke a rule with its first fault alone, the first two, and so on, until one of these
-// breaks a rule too: its log is the shortest.
+// shortest re-runs a failing history with an increasing number of its faults until it fails again, which gives the shortest log.
 func shortest(t *testing.T, seed uint64) {
 	t.Helper()
 	const most = 200
@@ -71,8 +68,7 @@ func shortest(t *testing.T, seed uint64) {
 	}
 }
 
-// history installs, updates and grows a database, each command being repeated
-// under random faults until it ends well.
+// history installs, updates and scales up a database. It repeats each command under random faults until it succeeds.
 func history(t *testing.T, seed uint64, faults int) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 11))
@@ -96,7 +92,7 @@ func history(t *testing.T, seed uint64, faults int) {
 		commands = []wanted{one, one.at(imageBad), one.at(etcdTwo)}
 	}
 	opts.sized = seed%7 < 3
-	for i := 1 + int(seed%2); opts.sized && i < len(commands); i++ { // the disks grow with the second command, or with the last
+	for i := 1 + int(seed%2); opts.sized && i < len(commands); i++ { // the second or the last command expands the volumes
 		commands[i] = commands[i].sized("2Gi")
 	}
 	simulate(t, opts, func(f *fleet) {
@@ -108,14 +104,14 @@ func history(t *testing.T, seed uint64, faults int) {
 					h.lose()
 				}
 			})
-			time.Sleep(time.Minute) // virtual: a namespace that was deleted is gone
+			time.Sleep(time.Minute) // let a deleted namespace finish terminating
 			h.do(func() {
 				for i < len(commands)-1 && h.happens(0.3) {
 					h.hand()
 				}
 			})
 		}
-		time.Sleep(time.Minute) // virtual: what was deleted by hand at the very end is back
+		time.Sleep(time.Minute) // let manually deleted pods return
 		f.settled(commands[len(commands)-1])
 		if opts.sized {
 			f.fitted(commands[len(commands)-1])
@@ -123,15 +119,15 @@ func history(t *testing.T, seed uint64, faults int) {
 	})
 }
 
-// hazards are the faults of one history.
+// hazards injects the random faults of one history.
 type hazards struct {
 	*fleet
 	rng  *rand.Rand
 	rate float64
-	left int // faults that are still to come
+	left int // the number of faults that may still be injected
 }
 
-// happens draws whether something of this likelihood happens now. If it does, it counts as a fault.
+// happens returns true with the given probability, and counts that against the remaining faults.
 func (h *hazards) happens(likelihood float64) bool {
 	if h.rng.Float64() >= likelihood || h.left == 0 {
 		return false
@@ -140,12 +136,12 @@ func (h *hazards) happens(likelihood float64) bool {
 	return true
 }
 
-// until repeats a command under faults a few times, then without.
+// until runs an apply a few times with faults, then without.
 func (h *hazards) until(w wanted, id string) {
 	attempts := 1 + h.rng.IntN(4)
 	for attempt := range attempts {
 		c := h.prepare(w, fmt.Sprintf("%s-%d", id, attempt))
-		if len(c.plan.Refusals) > 0 { // too many clusters are silent
+		if len(c.plan.Refusals) > 0 { // too many clusters are unreachable
 			h.do(h.light)
 			continue
 		}
@@ -170,7 +166,7 @@ func (h *hazards) until(w wanted, id string) {
 	}
 }
 
-// beside starts the same command once more after a while, as somebody in a hurry or the next run of a pipeline would.
+// beside may start the same apply again after a random delay, as an impatient user or a pipeline would.
 func (h *hazards) beside(w wanted, id string) (ended func()) {
 	var begins bool
 	var pause time.Duration
@@ -187,7 +183,7 @@ func (h *hazards) beside(w wanted, id string) (ended func()) {
 			return
 		}
 		c.fault = h.fault
-		_ = c.execute() // most of the time the other run has the lock
+		_ = c.execute() // the other run usually holds the lock
 	}()
 	return func() { <-done }
 }
@@ -198,7 +194,6 @@ func (h *hazards) light() {
 	}
 }
 
-// fault is drawn for every write.
 func (h *hazards) fault(op string, _ int) fault {
 	if !h.happens(h.rate) {
 		return fine
@@ -213,7 +208,7 @@ func (h *hazards) fault(op string, _ int) fault {
 	return faults[h.rng.IntN(len(faults))]
 }
 
-// event disturbs the world while the run tells what it does.
+// event may change or disconnect a cluster when the run emits an event.
 func (h *hazards) event(e rollout.Event) {
 	name := h.names()[h.rng.IntN(len(h.clusters))]
 	switch {
@@ -240,14 +235,13 @@ func (h *hazards) event(e rollout.Event) {
 	}
 }
 
-// wander moves leadership, as elections do.
+// wander simulates an election.
 func (h *hazards) wander() {
 	if up := h.database.upIDs(); h.etcd().majority() && h.etcd().leader != (regions.ReplicaID{}) {
 		h.etcd().lead(up[h.rng.IntN(len(up))])
 	}
 }
 
-// deleteByHand deletes a pod somewhere, as people and nodes do.
 func (h *hazards) deleteByHand() {
 	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
 	s := c.sets["bank"]

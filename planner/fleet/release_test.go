@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// releasedIs checks which clusters are released, by the record and by the partition.
+// releasedIs checks that exactly these clusters are released, according to both the state ConfigMap and the partition.
 func (f *fleet) releasedIs(want ...string) {
 	f.t.Helper()
 	f.mu.Lock()
@@ -27,7 +27,7 @@ func (f *fleet) releasedIs(want ...string) {
 	}
 }
 
-// A release moves no pod, is left alone by a plan, and ends when a change needs the partition to be held.
+// A release restarts no pod, and plans preserve it until a change needs to pin the partition.
 func TestRelease(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -55,7 +55,7 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// While an update is under way a release is refused, by the plan and by the engine.
+// Both the planner and the engine refuse a release during an update.
 func TestReleaseWhileUpdating(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -76,8 +76,7 @@ func TestReleaseWhileUpdating(t *testing.T) {
 	})
 }
 
-// After a crash at any write of a release, or of taking one back, the same command completes it. So does an update that
-// follows at once.
+// After a crash at any write of a release or its undo, a re-run completes it. So does an update that follows immediately.
 func TestReleaseCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	all := []string{"east", "west", "north"}

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Release leaves the partition without an owner: it falls back to 0.
+// Release drops ownership of the partition, which resets it to 0.
 func (p setsPort) Release(ctx context.Context, cluster, pool string, replicas int, version string) (string, error) {
 	c := p.clusters[cluster]
 	after := ""

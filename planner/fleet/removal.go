@@ -12,7 +12,7 @@ import (
 
 type removalPort struct{ *run }
 
-// End deletes a set as it was seen. Its pods end one after the other, and the claims stay.
+// End deletes a StatefulSet with a resourceVersion precondition. Its pods terminate, and its PVCs remain.
 func (p removalPort) End(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "end", func() error {
@@ -29,13 +29,13 @@ func (p removalPort) End(ctx context.Context, cluster string, seen regions.State
 		}
 		for _, q := range c.sortedPods() {
 			if q.set == s {
-				if !slices.Contains(p.names(), cluster) { // the cluster leaves, and the database goes on
+				if !slices.Contains(p.names(), cluster) { // the cluster is being removed while the database keeps running
 					p.checkEnds(q.id)
 				}
 				q.remove(q, "destroy")
 			}
 		}
-		s.spec.replicas, s.seen.replicas = 0, 0 // its controller makes none any more
+		s.spec.replicas, s.seen.replicas = 0, 0 // stop the controller from creating pods
 		delete(c.sets, seen.Name)
 		c.ending[seen.Name] = setObject(s.object, s.spec.template, 0)
 		c.finalizers.deleteObject("StatefulSet", seen.Name, func() { delete(c.ending, seen.Name) })
@@ -49,7 +49,7 @@ func (p removalPort) End(ctx context.Context, cluster string, seen regions.State
 	})
 }
 
-// EraseClaim deletes a claim.
+// EraseClaim deletes a PVC.
 func (p removalPort) EraseClaim(ctx context.Context, cluster, name string) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "erase", func() error {

@@ -15,7 +15,7 @@ import (
 
 type resizingPort struct{ *run }
 
-// Grow has exactly the claim that was seen ask for another size.
+// Grow changes a PVC's storage request with a UID precondition.
 func (p resizingPort) Grow(ctx context.Context, cluster string, seen regions.ClaimState, size string) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "grow", func() error {
@@ -42,8 +42,8 @@ func (p resizingPort) Grow(ctx context.Context, cluster string, seen regions.Cla
 	})
 }
 
-// checkGrown checks that a run turns to the volumes of another replica only once all that it has asked for have grown, as far as they can
-// without a new pod. So none is asked after a refusal or a failure.
+// checkGrown checks that a run expands another replica's volumes only after all earlier expansions have finished, as far as they can
+// without a restart. So no request follows a rejection or failure.
 func (p resizingPort) checkGrown(next *claim, remounts bool) {
 	for _, of := range p.enlarged {
 		c := p.clusters[of.replica.Cluster]
@@ -56,13 +56,13 @@ func (p resizingPort) checkGrown(next *claim, remounts bool) {
 	}
 }
 
-// wasMounted tells whether the claim's pod has started with it, and not just got its node.
+// wasMounted reports whether the PVC's pod has mounted it, and is not merely scheduled.
 func (of *claim) wasMounted(c *cluster) bool {
 	p := c.pods[of.replica.Pod()]
 	return p != nil && p.mountedAll
 }
 
-// Orphan deletes a set as it was seen, and leaves its pods.
+// Orphan deletes a StatefulSet with preconditions, and leaves its pods running.
 func (p resizingPort) Orphan(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "orphan", func() error {
@@ -84,8 +84,8 @@ func (p resizingPort) Orphan(ctx context.Context, cluster string, seen regions.S
 	})
 }
 
-// checkOrphaned checks that a set goes only while all its pods are there and run its newest template: nothing else tells the next set how
-// many there are, and from what a missing one is made. A run is not to blame for what somebody did after its look.
+// checkOrphaned checks that a StatefulSet is deleted only while all its pods exist and run its newest template. Nothing else gives the
+// next StatefulSet the replica count or the template for a missing pod. External changes after the run's read are not a violation.
 func (p resizingPort) checkOrphaned(s *set) {
 	if s.epoch > p.epoch {
 		p.violation("StatefulSet %s was deleted by a run with lock epoch %d, after a run with epoch %d had taken it over", s.setName,
@@ -94,7 +94,7 @@ func (p resizingPort) checkOrphaned(s *set) {
 	newest := s.revisionFor(s.spec.template)
 	intent, _ := p.lastIntent(s.cluster.name)
 	if step := p.steps[intent.Step]; step.Disruptive() && step.Payload.Condition == planner.ConditionRunning {
-		newest = s.current // no update can begin before the replica that is down has room again
+		newest = s.current // no update can start until the replica that is down has free space
 	}
 	for i := range s.spec.replicas {
 		switch q := s.pods[s.podName(i)]; {
@@ -106,7 +106,6 @@ func (p resizingPort) checkOrphaned(s *set) {
 	}
 }
 
-// askStorage asks the clusters whose volumes change.
 func (f crew) askStorage(in planner.Input) map[string]regions.StorageOffer {
 	asks, out := planner.StorageAsks(in), map[string]regions.StorageOffer{}
 	for _, name := range slices.Sorted(maps.Keys(asks)) {
@@ -115,7 +114,7 @@ func (f crew) askStorage(in planner.Input) map[string]regions.StorageOffer {
 	return out
 }
 
-// withoutEvents returns claims as a watch shows them: only an Event tells that a volume is in use.
+// withoutEvents returns PVCs as a watch shows them: only an Event reports that a volume is in use.
 func withoutEvents(claims []regions.ClaimState) []regions.ClaimState {
 	for i := range claims {
 		if claims[i].Resize.Stage == regions.ResizeInUse {

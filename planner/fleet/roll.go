@@ -7,36 +7,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// entry is a member as the database itself knows it: by an ID that is written on one disk. A replica is several members in the course of
-// its life, if it gets other disks.
+// entry is a member as the database knows it: an ID stored on one volume. A replica becomes a new member each time it gets a new volume.
 type entry struct {
 	id      uint64
 	replica regions.ReplicaID
-	disk    *volume // nil: it has never run
+	disk    *volume // nil if it has never started
 	founder bool
-	host    string // at which the others look for it
-	// name and client are what it last published of itself: its name, and the host at which it serves clients.
+	host    string // where the other members dial it
+	// name and clientHost are the attributes that it last published.
 	name, client string
-	// stranger: it belongs to a database that empty disks have founded beside the real one.
+	// foreign is set if it belongs to a second database that empty volumes have bootstrapped.
 	stranger bool
-	reported bool      // the others know that it has run
-	since    time.Time // when it last began or ceased to run
+	reported bool      // the other members know that it has started
+	since    time.Time // when it last started or stopped
 	learner  bool
-	inSync   time.Time // when a learner has caught up; zero: it does not follow yet
-	leaving  bool      // it hands its copies to the others
+	inSync   time.Time // when a learner catches up; zero until it follows the leader
+	leaving  bool
 	gone     bool
-	handed   time.Duration // for how long its copies have moved
+	handed   time.Duration // how long its range replicas have been moving
 }
 
-// roll is all members that a database has had, in the order in which they came.
+// roll lists all members that a database has ever had, in the order they joined.
 type roll []*entry
 
-// present returns those that have not left.
+// present omits removed members.
 func (r roll) present() roll {
 	return slices.DeleteFunc(slices.Clone(r), func(e *entry) bool { return e.gone })
 }
 
-// count returns of how many of those that have not left something is true.
 func (r roll) count(is func(*entry) bool) int {
 	n := 0
 	for _, e := range r {
@@ -47,7 +45,7 @@ func (r roll) count(is func(*entry) bool) int {
 	return n
 }
 
-// of returns the newest member with the name of a replica that has not left; nil if there is none.
+// of returns the replica's newest member that has not been removed, or nil.
 func (r roll) of(id regions.ReplicaID) *entry {
 	for _, e := range slices.Backward(r) {
 		if e.replica == id && !e.gone {
@@ -57,7 +55,7 @@ func (r roll) of(id regions.ReplicaID) *entry {
 	return nil
 }
 
-// numbered returns the member with an ID, even if it has left; nil if there is none.
+// numbered also finds removed members. It returns nil for an unknown ID.
 func (r roll) numbered(id uint64) *entry {
 	if i := slices.IndexFunc(r, func(e *entry) bool { return e.id == id }); i >= 0 {
 		return r[i]
@@ -67,10 +65,10 @@ func (r roll) numbered(id uint64) *entry {
 
 func (e *entry) votes() bool { return !e.learner }
 
-// take writes a member's identity on a disk.
+// take stores the member's identity on a volume.
 func (e *entry) take(disk *volume) { e.disk, disk.data = disk, e }
 
-// podOf returns the pod that runs as a member; nil if none does.
+// podOf returns nil if no pod runs as this member.
 func (d *database) podOf(e *entry) *pod {
 	p := d.clusters[e.replica.Cluster].pods[e.replica.Pod()]
 	if p == nil || p.disk == nil || p.disk.data != e || !p.alive() || p.terminating {
@@ -79,13 +77,12 @@ func (d *database) podOf(e *entry) *pod {
 	return p
 }
 
-// lives tells whether a member runs, and takes part in the database.
 func (d *database) lives(e *entry) bool {
 	m := d.members[e.replica]
 	return m != nil && m.up && d.podOf(e) != nil
 }
 
-// expel takes a member out of the database for good. Its process ends once it hears of that.
+// expel removes a member permanently. Its process exits shortly afterwards.
 func (d *database) expel(e *entry) {
 	d.logf("member %d, %s, is gone", e.id, e.replica)
 	e.gone, e.leaving = true, false
@@ -98,7 +95,7 @@ func (d *database) expel(e *entry) {
 	}
 }
 
-// halfway returns a replica other than the given one that is half in or half out.
+// halfway returns another replica that is partly added or partly removed.
 func (d *database) halfway(but regions.ReplicaID) (regions.ReplicaID, bool) {
 	for _, e := range d.roll {
 		if e.replica == but {
@@ -113,7 +110,7 @@ func (d *database) halfway(but regions.ReplicaID) (regions.ReplicaID, bool) {
 	return regions.ReplicaID{}, false
 }
 
-// erased tells whether a run has destroyed the database with all its data.
+// erased reports whether a run has deleted all of the database's data.
 func (d *database) erased() bool {
 	return d.destroyed && d.roll.count(func(e *entry) bool { return e.disk != nil && d.diskOf(e.replica) == e.disk }) == 0
 }

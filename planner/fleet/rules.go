@@ -11,20 +11,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// invariants are the rules for every event, whatever fails.
+// invariants checks the safety invariants, which must hold at every event whatever fails.
 type invariants struct {
 	*Fleet
 	violations        []string
-	downBy            map[regions.ReplicaID]string // who took down what is down now
-	order             []regions.ReplicaID          // what runs took down while it served, in order
-	lastForeignChange time.Time                    // when somebody else last disturbed something
-	allUpSince        time.Time                    // zero while something is down
-	took              string                       // the run that took down the last one
-	mostDown          int                          // the most that were ever down at once
-	hasGate           bool                         // the profile has a gate
+	downBy            map[regions.ReplicaID]string // the cause of deletion of each replica that is down
+	order             []regions.ReplicaID          // the serving replicas that runs took down
+	lastForeignChange time.Time                    // the last disruption that no run caused
+	allUpSince        time.Time                    // zero while a replica is down
+	took              string
+	mostDown          int // the most replicas that were down at once
+	hasGate           bool
 }
 
-// somebody is the last writer of a set that was written by none of our runs.
+// somebody is the lastWriter of a StatefulSet that was not written by a run.
 const somebody = "somebody"
 
 func newInvariants(f *Fleet) invariants {
@@ -37,7 +37,7 @@ func (i *invariants) violation(format string, args ...any) {
 	i.violations = append(i.violations, text)
 }
 
-// observeHealth keeps account of which replicas are down, and since when all are up.
+// observeHealth updates which replicas are down, and since when all have been up.
 func (i *invariants) observeHealth() {
 	i.countDown()
 	i.mostDown = max(i.mostDown, i.down)
@@ -55,7 +55,7 @@ func (i *invariants) observeHealth() {
 	}
 }
 
-// takenDown checks the rules of a disruption against what is true at that moment.
+// takenDown checks the invariants of a disruption against the actual state.
 func (i *invariants) takenDown(p *pod, why string) {
 	if p.lastWriter == somebody {
 		why = "hand"
@@ -73,7 +73,7 @@ func (i *invariants) takenDown(p *pod, why string) {
 		return
 	}
 	i.checkBudget(p)
-	// A disturbance by somebody else after the decision may delay the controller, but does not stop it.
+	// An external disruption after the decision may delay the controller, but does not stop it.
 	quiet := i.lastForeignChange.Before(p.lastWritten.Add(-2 * time.Second))
 	if under := slices.DeleteFunc(i.database.underReplicated(i.now()), i.isMissed); quiet && i.hasGate && len(under) > 0 {
 		i.violation("%s was taken down while ranges were under-replicated", p.id)
@@ -87,7 +87,7 @@ func (i *invariants) takenDown(p *pod, why string) {
 	i.took = p.lastWriter
 }
 
-// checkBudget counts what runs have taken down, and not what others have.
+// checkBudget counts only the replicas that runs have taken down.
 func (i *invariants) checkBudget(p *pod) {
 	others := 0
 	for id, by := range i.downBy {
@@ -100,13 +100,11 @@ func (i *invariants) checkBudget(p *pod) {
 	}
 }
 
-// isMissed tells whether nobody counts on a replica now: its node is lost, or its region was evacuated.
 func (i *invariants) isMissed(id regions.ReplicaID) bool {
 	return i.isAway(id) || i.clusters[id.Cluster].record.Evacuations[id.Cluster].On
 }
 
-// checkQuorum checks that no member is taken down without which the others are no quorum, while some are out of reach,
-// whatever their pods say.
+// checkQuorum checks that the remaining members form a quorum while some are unreachable, even if their pods are ready.
 func (i *invariants) checkQuorum(p *pod) {
 	left := slices.DeleteFunc(i.database.reached(), func(id regions.ReplicaID) bool { return id == p.id })
 	if (len(i.database.cut) > 0 || i.anyAway()) && len(left) <= i.played.size()/2 {
@@ -114,25 +112,25 @@ func (i *invariants) checkQuorum(p *pod) {
 	}
 }
 
-// checkSoak checks that, within one run, all replicas have stayed up for the soak since the last one was taken down.
+// checkSoak checks that, within one run, all replicas have stayed up for the soak time since the last disruption.
 func (i *invariants) checkSoak(p *pod) {
 	n := len(i.order)
 	if n == 0 || i.took != p.lastWriter {
 		return
 	}
 	soak := i.topology.Spec.Rollout.SoakDuration()
-	if n <= i.topology.Spec.Rollout.Canary.Replicas && i.lastForeignChange.IsZero() && !p.given { // order lacks a member that had left
+	if n <= i.topology.Spec.Rollout.Canary.Replicas && i.lastForeignChange.IsZero() && !p.given { // disruptionOrder omits a removed member
 		soak = i.topology.Spec.Rollout.Canary.SoakDuration()
 	}
 	if i.since(i.lastForeignChange) < 2*time.Minute+soak {
-		return // somebody else's disturbance has rules of its own
+		return // the check does not apply soon after an external disruption
 	}
 	if i.allUpSince.IsZero() || i.since(i.allUpSince) < soak {
 		i.violation("%s was taken down before the soak time of %s had elapsed", p.id, soak)
 	}
 }
 
-// permitted checks the rules of a write that changes something: the run has the lock, and an intent in the journal.
+// permitted checks that a write is made under the lock and was journaled first.
 func (r *run) permitted(cluster, op string) {
 	r.locks(cluster, op)
 	for _, e := range r.open {
@@ -143,8 +141,8 @@ func (r *run) permitted(cluster, op string) {
 	r.violation("%s in %s was not written to the journal first", op, cluster)
 }
 
-// decided checks the rules of a disruptive write against the picture on which it was decided: that must be fresh and
-// complete, and show nobody else down.
+// decided checks a disruptive write against the reads that it was based on. They must be fresh, cover every cluster, and leave room
+// within maxUnavailable.
 func (r *run) decided(cluster, op string, targets []regions.ReplicaID) {
 	if !r.database.initialised || len(targets) == 0 {
 		return
@@ -157,8 +155,8 @@ func (r *run) decided(cluster, op string, targets []regions.ReplicaID) {
 		r.violation("%s was not written to the journal first", op)
 		return
 	}
-	others, mending := 0, true // mending: the target and all others down fail to start
-	named := false             // a person named the target, which is down
+	others, mending := 0, true // the target and all other down replicas fail to start
+	named := false             // the user named the target, which is down
 	for _, name := range r.present() {
 		seen, ok := r.basis(intent, name, op)
 		if !ok {
@@ -178,14 +176,14 @@ func (r *run) decided(cluster, op string, targets []regions.ReplicaID) {
 
 // restartsDownReplica reports whether a step may restart its target while other replicas are down, because the target is down too.
 func restartsDownReplica(step planner.Step, seenDown bool) bool {
-	// A picture has no replicas of a deleted StatefulSet: the plan says that the target was down.
+	// A snapshot omits the replicas of a deleted StatefulSet, so the plan says whether the target was down.
 	wasDown := step.Traits().Orphans && step.Payload.Condition == planner.ConditionRunning
 	// Cancelling a removal restarts drained members, which hold no data.
 	cancels := step.Traits().News == regions.ChangeRecalled
 	return (step.Traits().Named || cancels) && (wasDown || seenDown)
 }
 
-// without returns how many replicas are down besides one, and whether all that are down fail to start.
+// without returns how many replicas other than target are down, and whether all down replicas fail to start.
 func (p picture) without(target regions.ReplicaID) (down int, failing bool) {
 	failing = true
 	for _, id := range p.down {
@@ -197,7 +195,7 @@ func (p picture) without(target regions.ReplicaID) (down int, failing bool) {
 	return down, failing
 }
 
-// basis returns the picture of a cluster on which a write was decided; false: there was none. It must be fresh.
+// basis returns the snapshot of a cluster that a write was based on, and reports a violation if it is missing or stale.
 func (r *run) basis(intent journal.Entry, cluster, op string) (picture, bool) {
 	version, err := strconv.Atoi(intent.Seen[cluster]["pods"])
 	if err != nil {
@@ -211,7 +209,7 @@ func (r *run) basis(intent journal.Entry, cluster, op string) (picture, bool) {
 	return r.clusters[cluster].history[version], true
 }
 
-// settledSet returns the set whose update had to be complete before a step ended; nil: there is none.
+// settledSet returns the StatefulSet whose update must be complete when a step finishes, or nil.
 func (r *run) settledSet(step planner.Step) *set {
 	if step.Payload.Condition != planner.ConditionSettled {
 		return nil
@@ -219,8 +217,8 @@ func (r *run) settledSet(step planner.Step) *set {
 	return r.clusters[step.Cluster].sets[step.Payload.Pool]
 }
 
-// grown checks that a replica is added only if none was down in the picture. One that is missing may come back even
-// then. A database that is told of a new member has it from that moment on.
+// grown checks that a replica is added only if none was observed to be down, unless the step recreates a missing one. A member counts
+// from the moment it is registered with the database.
 func (r *run) grown(cluster, op string) {
 	intent, found := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
@@ -238,14 +236,13 @@ func (r *run) grown(cluster, op string) {
 	}
 }
 
-// restarts tells whether a step may start many replicas at once: the database did not serve when the run began, a
-// drill took them away, or they ended while the step had their set deleted.
+// restarts reports whether the database was down when the run began, the step reverts a drill, or the step recreates the StatefulSet.
 func (r *run) restarts(intent journal.Entry) bool {
 	step := r.steps[intent.Step]
 	return (r.stood || r.returns) && step.Payload.Together || step.Traits().Orphans
 }
 
-// ended checks that a step which updated or added a replica ends with that replica serving.
+// ended checks that a replica serves when the step that updated or added it finishes.
 func (r *run) ended(e journal.Entry) {
 	step := r.steps[e.Step]
 	if e.Event == journal.StepFailed || !r.database.initialised || r.since(r.lastForeignChange) < time.Minute {
@@ -265,8 +262,8 @@ func (r *run) ended(e journal.Entry) {
 	}
 }
 
-// servesAfter tells whether the pod is as the step should leave it: it serves, its name is answered, and it has the
-// newest template unless it was brought back as it was, or had to be let in before an update.
+// servesAfter reports whether the pod serves, has its DNS record and runs the newest template. A replica that was restored unchanged, or
+// had to join before an update, may run an older one.
 func (p *pod) servesAfter(step planner.Step) bool {
 	return p.up() && (p.revision == p.update || step.Payload.Missing || step.Traits().Counts) && p.database.published[p.name()] == p.ip
 }

@@ -8,23 +8,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The rules for members that come and go. Those that only one database has are with it.
+// This file has the invariants of membership changes. Database-specific ones are in the db_ files.
 
-// checkHalfway checks that nobody is restarted while a member is half in or half out.
+// checkHalfway checks that no replica is restarted while another is partly added or removed.
 func (i *invariants) checkHalfway(p *pod) {
 	if other, found := i.database.halfway(p.id); found {
 		i.violation("%s was taken down while the membership change of %s was in progress", p.id, other)
 	}
 }
 
-// checkFound checks that a member with a name finds the others, and that they find it.
+// checkFound checks that a member at host and the other members can resolve each other.
 func (i *invariants) checkFound(id regions.ReplicaID, host string) {
 	if other, found := i.network.misled(id, host); found {
 		i.violation("%s at %s and %s cannot reach each other: a DNS name resolves to the wrong pod", id, host, other)
 	}
 }
 
-// resized checks a write of a set's replicas. Those that a run lets go for good are retired from now on.
+// resized checks a write of a StatefulSet's replica count, and marks the volumes of removed replicas.
 func (r *run) resized(s *set, replicas int) {
 	intent, _ := r.lastIntent(s.cluster.name)
 	step := r.steps[intent.Step]
@@ -52,7 +52,7 @@ func (r *run) resized(s *set, replicas int) {
 	}
 }
 
-// checkEnds checks that a replica ends for good only once it has left the database, and so have all that leave with it.
+// checkEnds checks that a replica is terminated only after it, and all members that leave with it, have left the database.
 func (r *run) checkEnds(id regions.ReplicaID) {
 	for _, e := range r.database.roll.present() {
 		switch {
@@ -64,7 +64,6 @@ func (r *run) checkEnds(id regions.ReplicaID) {
 	}
 }
 
-// checkGivenUp checks the deletion of a replica's claim.
 func (r *run) checkGivenUp(id regions.ReplicaID, disk *volume) {
 	if !disk.gone && disk.reclaim != regions.Retain {
 		r.violation("the PVC of %s was deleted before its PV was retained", id)
@@ -80,7 +79,6 @@ func (r *run) checkGivenUp(id regions.ReplicaID, disk *volume) {
 	}
 }
 
-// checkList checks a list of members that a run writes.
 func (r *run) checkList(c *cluster, list regions.MemberList) {
 	list.ResourceVersion = "written"
 	if list.State == "" || list.List == "" {
@@ -100,7 +98,7 @@ func (r *run) checkList(c *cluster, list regions.MemberList) {
 	}
 }
 
-// checkJoiners checks that a list lets one replica in, and that no other cluster lets another one in.
+// checkJoiners checks that the member lists of all clusters together admit at most one new member.
 func (r *run) checkJoiners(c *cluster, list regions.MemberList) {
 	joiners := func(list regions.MemberList) (n int) {
 		for entry := range strings.SplitSeq(list.List, ",") {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rogue is a run that does what no run may, to see that the model notices.
+// rogue makes forbidden writes, to test that the simulator detects them.
 type rogue struct {
 	*fleet
 	as *run
@@ -40,7 +40,6 @@ func (r rogue) disk() regions.GivenUp {
 	return regions.DisksOf(r.clusters["east"].state(), bankIn("east", 1), r.now())[0]
 }
 
-// Each rule for members is broken once.
 func TestRulesForMembersAreNoticed(t *testing.T) {
 	east, all := bankIn("east", 1), map[string]func(*fleet){}
 	breaks := func(w wanted, rule string, how func(rogue)) {

@@ -14,26 +14,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Assumptions are what a model of a fleet takes for granted.
+// Assumptions holds the parameters of a simulation.
 type Assumptions struct {
-	Start   time.Time     // when it is, when it begins
-	Restart time.Duration // how long a replica is away when it is restarted
-	// UIDs are the UIDs of the clusters that a plan names (see UIDs); others get some.
+	Start   time.Time     // the initial time of the virtual clock
+	Restart time.Duration // how long a replica is down during a restart
+	// UIDs are the clusters' UIDs (see ClusterUIDs). Other clusters get generated ones.
 	UIDs map[string]string
-	// GrowsAtMount: a file system follows its volume only as a pod starts.
+	// GrowsAtMount means that a file system is expanded only when its pod starts.
 	GrowsAtMount bool
 }
 
-// New gives a fleet without anything in it, under a virtual clock of its own. The same runs on it take the same
-// course each time.
+// New returns an empty simulator with its own virtual clock. Its runs are deterministic.
 func New(topology *regions.Topology, a Assumptions) *Fleet {
 	const moment = 10 * time.Millisecond
-	// Nobody watches, and nobody else wants the lock: a soak of days needs neither a message nor a renewal every few
-	// seconds.
+	// Nothing reads the progress or competes for the lock, so a soak of days needs neither heartbeats nor Lease renewals.
 	const year = 365 * 24 * time.Hour
 	f := newFleet(clock.NewVirtual(a.Start), options{
 		even: true, controllerLag: moment, watchLag: moment, nameLag: moment,
-		startTime:      a.Restart * 2 / 3, // a pod takes half of it to end, to run, and to be ready
+		startTime:      a.Restart * 2 / 3, // terminating, starting and becoming ready each take half of this
 		nameServerTime: 20 * time.Second,
 		rebuild:        figuresAge,
 		leaseTTL:       year, heartbeat: year,
@@ -47,14 +45,13 @@ func New(topology *regions.Topology, a Assumptions) *Fleet {
 	return f
 }
 
-// Now is the time in the fleet.
+// Now returns the simulated time.
 func (f *Fleet) Now() time.Time { return f.clock.Now() }
 
-// Broken are the rules of a run that were broken, each with when and by whom. There are none
-// unless quorate has a fault.
+// Broken returns the safety invariants that runs have violated. Any violation is a bug in quorate.
 func (f *Fleet) Broken() []string { return slices.Clone(f.violations) }
 
-// Observe returns the input with what is true in the fleet now. Its topology is the one that is wanted from now on.
+// Observe returns the input with the simulator's current state, and makes its topology the desired one.
 func (f *Fleet) Observe(in planner.Input) planner.Input {
 	f.do(func() {
 		in.Topology = regions.Staying(in.Topology)
@@ -105,14 +102,14 @@ func (f *Fleet) replication(in planner.Input) []regions.Replication {
 	return rules
 }
 
-// Run lets the engine run a plan on the fleet, under the run's ID. tell gets every event as it happens.
+// Run runs a plan on the simulator with the given run ID. emit receives every event.
 func (f *Fleet) Run(ctx context.Context, in planner.Input, plan *planner.Plan, id string, tell func(rollout.Event)) error {
 	r := f.process(in, plan, id)
 	r.on = tell
 	return r.execute(ctx, in, plan)
 }
 
-// execute runs the engine. It waits neither for people nor for a time of day.
+// execute runs the plan without waiting for approvals or maintenance windows.
 func (r *run) execute(ctx context.Context, in planner.Input, plan *planner.Plan) error {
 	r.approve(in.Topology.Spec.Rollout.Approve, r.id)
 	work := r.work(in)
@@ -125,7 +122,7 @@ func (r *run) execute(ctx context.Context, in planner.Input, plan *planner.Plan)
 	return err
 }
 
-// Bring runs a plan for its outcome alone: how long replicas take to start does not matter.
+// Bring runs a plan only to set up its result, with shortened startup times.
 func (f *Fleet) Bring(ctx context.Context, in planner.Input, plan *planner.Plan) error {
 	usual := f.opts.startTime
 	f.do(func() { f.opts.startTime, f.broughtUp = min(usual, time.Second), true })
@@ -133,7 +130,6 @@ func (f *Fleet) Bring(ctx context.Context, in planner.Input, plan *planner.Plan)
 	return f.Run(ctx, in, plan, "before", func(rollout.Event) {})
 }
 
-// process returns a process that is to run the plan.
 func (f *Fleet) process(in planner.Input, plan *planner.Plan, id string) *run {
 	r := &run{
 		Fleet: f, id: id, intents: map[string]journal.Entry{}, open: map[string]journal.Entry{}, oldestUsable: map[string]int{},

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// savedKinds are commands whose plans together have a step of every kind that a saved plan can have.
+// savedKinds together cover every step kind that a plan saved by that commit can have.
 func savedKinds() []kind {
 	small := func(w wanted) wanted {
 		w.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
@@ -37,8 +37,7 @@ func savedKinds() []kind {
 	}
 }
 
-// TestPlansOfTheFormerVersionRun: plans that commit 15f7125 saved in the same clusters are accepted, and lead to the
-// state to which they would have led then.
+// Plans that commit 15f7125 saved against the same clusters are still accepted, and reach the same state.
 func TestPlansOfTheFormerVersionRun(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
@@ -55,8 +54,7 @@ func TestPlansOfTheFormerVersionRun(t *testing.T) {
 			f.settled(k.wanted)
 		})
 	}
-	// Kinds that no plan for an apply has: nothing makes the first two; the others belong to commands of their own, or
-	// are newer.
+	// These step kinds are not in those plans. They are unused, belong to commands other than apply, or are newer.
 	never := []string{
 		"discard",
 		"dns", "approve", "fault", "heal", "stop", "erase", "leave", "restart", "hookevacuated", "hookrestored", "hookrebuilt",

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// A saved plan that changes members goes on after a crash, and can be rehearsed from what it found.
+// The saved plan can also be rehearsed from the state that it observed.
 func TestSavedChangesOfMembers(t *testing.T) {
 	saves := func(from, to wanted, when func(*entry) bool) func(*fleet) {
 		return func(f *fleet) {
@@ -28,7 +28,7 @@ func TestSavedChangesOfMembers(t *testing.T) {
 	})
 }
 
-// rehearsesMembers rehearses a saved plan from what it found, which has to end with the members of the topology.
+// rehearsesMembers rehearses a saved plan from the state that it observed, and checks the final number of members.
 func rehearsesMembers(t testing.TB, saved *planner.Saved, in planner.Input) {
 	t.Helper()
 	model := New(in.Topology, Assumptions{Restart: 20 * time.Second, UIDs: UIDs(saved)})

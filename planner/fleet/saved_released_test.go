@@ -4,8 +4,7 @@ import (
 	"testing"
 )
 
-// releasedKinds are the changes for which commit 94c3d5b9 saved the plans in testdata/saved/94c3d5b9. They cover the step kinds
-// that commit 15f7125 did not have.
+// releasedKinds are the changes whose plans are in testdata/saved/94c3d5b9. They cover the step kinds that commit 15f7125 did not have.
 func releasedKinds() []kind {
 	three, five := threeMembers(), fiveMembers()
 	return []kind{

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// After a crash at any write of a run of a saved plan, that plan is accepted again and leads to the state to which it
-// would have led.
+// After a crash at any write, the saved plan is accepted again and leads to the same state.
 func TestSavedCrashAtEveryWrite(t *testing.T) {
 	faults := []fault{crashAfter}
 	if thorough() {
@@ -19,14 +18,14 @@ func TestSavedCrashAtEveryWrite(t *testing.T) {
 	}
 	eachSavedCrash(t, kinds(), 61, faults, func(world *fleet, k kind, saved *planner.Saved) {
 		world.goOnWith(k.wanted, saved, "again")
-		time.Sleep(time.Minute) // virtual: whoever looks later sees the same
+		time.Sleep(time.Minute) // the plan must still be accepted later
 		world.goOnWith(k.wanted, saved, "more")
 	})
 }
 
-// eachSavedCrash is eachCrash for runs of a plan that was saved right before.
+// eachSavedCrash is runCrashTests for a plan that is saved just before it runs.
 func eachSavedCrash(t *testing.T, kinds []kind, distance int, faults []fault, goOn func(*fleet, kind, *planner.Saved)) {
-	var saved sync.Map // of a world → the plan that was saved in it
+	var saved sync.Map // the saved plan of each simulator
 	begin := func(world *fleet, k kind) *command {
 		in := world.input(k.wanted, "saved")
 		plan := planner.Save(planner.Build(in), in)
@@ -41,7 +40,7 @@ func eachSavedCrash(t *testing.T, kinds []kind, distance int, faults []fault, go
 
 func goOnOnce(f *fleet, k kind, saved *planner.Saved) { f.goOnWith(k.wanted, saved, "again") }
 
-// goOnWith runs what is left of a saved plan. Nothing may have moved.
+// goOnWith runs the remaining steps of a saved plan, and fails the test on drift.
 func (f *fleet) goOnWith(w wanted, saved *planner.Saved, id string) {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -54,8 +53,8 @@ func (f *fleet) goOnWith(w wanted, saved *planner.Saved, id string) {
 	}
 }
 
-// Two operators run one saved plan. If they do so at once, one of them is locked out; if one after the other, the
-// second finds everything done. No replica is taken down twice.
+// If two users apply a saved plan concurrently, one is locked out. If they do so sequentially, the second has nothing to do. No replica
+// restarts twice.
 func TestSavedByTwo(t *testing.T) {
 	t.Parallel()
 	for _, atOnce := range []bool{true, false} {

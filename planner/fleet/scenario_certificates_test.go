@@ -10,13 +10,12 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// secured makes the replicas know one another by certificates.
 func secured(w wanted) wanted {
 	w.edit = func(t *regions.Topology) { t.Spec.TLS.Mode = regions.TLSBuiltin }
 	return w
 }
 
-// rotation is what `quorate certs rotate` plans from; none: any other command.
+// rotation returns the planner's input for `quorate certs rotate`. An empty rotation stands for any other command.
 func (f *fleet) rotation(w wanted, id string, rotation planner.Rotation) planner.Input {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -27,14 +26,13 @@ func (f *fleet) rotation(w wanted, id string, rotation planner.Rotation) planner
 	return in
 }
 
-// rotate prepares the run of `quorate certs rotate`.
 func (f *fleet) rotate(w wanted, id string, rotation planner.Rotation) *command {
 	f.t.Helper()
 	in := f.rotation(w, id, rotation)
 	return f.command(in, planner.Build(in), id)
 }
 
-// authorityFound is what `quorate certs rotate` finds out about the certificate authority.
+// authorityFound returns the state of the CA as `quorate certs rotate` reads it.
 func (f *fleet) authorityFound() planner.CA {
 	out := planner.CA{Asked: true}
 	var witnesses []certificates.Witness
@@ -57,9 +55,8 @@ func (f *fleet) authorityFound() planner.CA {
 	return out
 }
 
-// TestReplaceALostAuthority: if its key is gone from all clusters, the authority is replaced as if the key were there.
-// At every new certificate every running replica accepts those of all clusters, whichever write the run dies at, and
-// whether or not another replacement was under way.
+// A CA whose key is lost from all clusters is rotated like any other. Running replicas always trust every cluster's certificates,
+// wherever the run crashes and even if another rotation was in progress.
 func TestReplaceALostAuthority(t *testing.T) {
 	t.Parallel()
 	for name, w := range map[string]wanted{"cockroachdb": secured(want(imageOne)), "etcd": secured(wantEtcd(etcdOne))} {
@@ -94,7 +91,7 @@ func (f *fleet) replacesLost(w wanted, begun bool, dies int) {
 				f.t.Fatalf("%s is refused: %+v\n%s", rotation, refused.Refusals, f.tail())
 			}
 			if refused != nil {
-				break // it was done
+				break // the first run finished
 			}
 			c := f.rotate(w, string(rotation), rotation)
 			c.fault = func(_ string, number int) fault {
@@ -123,7 +120,7 @@ func (f *fleet) replacesLost(w wanted, begun bool, dies int) {
 	}
 }
 
-// Whoever replaces a lost authority may have an outdated topology: no replica and no cluster goes because it lacks them.
+// The topology file may be stale, so rotating a lost CA must not remove replicas or clusters that the file lacks.
 func TestLostAuthorityTakesNothingOut(t *testing.T) {
 	three := dynamic(secured(wantEtcd(etcdOne)))
 	lacks := func(installed wanted, mishap func(*fleet)) func(*fleet) {
@@ -144,8 +141,7 @@ func TestLostAuthorityTakesNothingOut(t *testing.T) {
 	})
 }
 
-// replaced checks that the second authority issued the certificates of every replica, and that no replica trusts
-// another one.
+// replaced checks that the second CA issued every replica's certificates, and that no replica trusts another CA.
 func (f *fleet) replaced() {
 	f.t.Helper()
 	for _, name := range f.names() {
@@ -158,7 +154,7 @@ func (f *fleet) replaced() {
 	f.recordsTrust()
 }
 
-// recordsTrust checks that every cluster has on record whom its replicas trust.
+// recordsTrust checks that each state ConfigMap records the CAs that the cluster's replicas trust.
 func (f *fleet) recordsTrust() {
 	f.t.Helper()
 	for _, name := range f.names() {
@@ -168,8 +164,8 @@ func (f *fleet) recordsTrust() {
 	}
 }
 
-// TestReplaceTheAuthority: the model checks at every new certificate that every running replica accepts those of all
-// clusters. If the run dies anywhere, the same command may be given again, and goes on.
+// For each new certificate, the simulator checks that every running replica trusts the certificates of all clusters. After a crash at any
+// point, a re-run resumes the rotation.
 func TestReplaceTheAuthority(t *testing.T) {
 	t.Parallel()
 	for name, w := range map[string]wanted{"cockroachdb": secured(want(imageOne)), "etcd": secured(wantEtcd(etcdOne))} {
@@ -209,7 +205,7 @@ func TestReplaceTheAuthority(t *testing.T) {
 	}
 }
 
-// TestRotationDoesNothingElse: it leaves an upgrade that waits alone, at every stage of replacing the authority.
+// No stage of a CA rotation may roll out a pending upgrade.
 func TestRotationDoesNothingElse(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -231,7 +227,6 @@ func TestRotationDoesNothingElse(t *testing.T) {
 	})
 }
 
-// TestRotateCertificates: all replicas get new ones, and none is restarted.
 func TestRotateCertificates(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -259,8 +254,7 @@ func TestRotateCertificates(t *testing.T) {
 	})
 }
 
-// TestNoStageBesideASilentRegion: wherever the replacement of the authority was interrupted, its next stage begins only
-// when every cluster answers.
+// Wherever a CA rotation was interrupted, its next stage starts only when every cluster is reachable.
 func TestNoStageBesideASilentRegion(t *testing.T) {
 	t.Parallel()
 	for _, dies := range []int{0, 4, 8, 13, 20, 28} {
@@ -288,7 +282,7 @@ func TestNoStageBesideASilentRegion(t *testing.T) {
 					t.Errorf("after write %d: %s may begin while a region is unreachable", dies, rotation)
 				}
 			}
-			_ = f.apply(w, "beside") // what else it does is not asked here
+			_ = f.apply(w, "beside") // only the certificate generation matters here
 			for _, name := range f.names() {
 				if now := f.clusters[name].certificates.Generation; now > highest {
 					t.Errorf("after write %d: %s has generation %d while a region is unreachable; the previous maximum was %d", dies,

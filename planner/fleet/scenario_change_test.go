@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// If a replica goes down elsewhere, the run waits for it before another one is added.
 func TestScaleOutWaitsForWhoIsDown(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -29,7 +28,7 @@ func TestScaleOutWaitsForWhoIsDown(t *testing.T) {
 	})
 }
 
-// A set that was made smaller by hand after the plan does not grow by several replicas at once.
+// A StatefulSet that was scaled down manually after planning must not be scaled up by several replicas at once.
 func TestSetMadeSmallerByHand(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -46,7 +45,6 @@ func TestSetMadeSmallerByHand(t *testing.T) {
 	})
 }
 
-// If a pod goes while the initialisation is about to begin, the run waits for it.
 func TestReplicaLostBeforeInitialisation(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -64,7 +62,7 @@ func TestReplicaLostBeforeInitialisation(t *testing.T) {
 	})
 }
 
-// A plan that would initialise the database, made before another run did, finds the record of that run.
+// A plan that was made before another run initialised the database detects that in the state ConfigMap.
 func TestInitialisationByAnotherRun(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -84,7 +82,7 @@ func TestInitialisationByAnotherRun(t *testing.T) {
 	})
 }
 
-// If an earlier run updated a replica that is still starting, its step is not skipped.
+// An earlier run updated the replica, which is not ready yet.
 func TestReplicaStillStartingIsNotSkipped(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
@@ -93,7 +91,7 @@ func TestReplicaStillStartingIsNotSkipped(t *testing.T) {
 		simulate(t, opts, func(f *fleet) {
 			installed(f)
 			two := want(imageTwo)
-			two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil } // which would wait for it
+			two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil } // the health check would wait for the replica
 			first, late := f.prepare(two, "first"), f.prepare(two, "late")
 			first.on = func(e rollout.Event) {
 				p := f.clusters["west"].sets["bank"].pods["bank-2"]
@@ -103,7 +101,7 @@ func TestReplicaStillStartingIsNotSkipped(t *testing.T) {
 				}
 			}
 			_ = first.execute()
-			f.do(func() { // somebody frees the Leases, so that nothing is waited for
+			f.do(func() { // free the Leases, so that the next run starts immediately
 				for _, c := range f.clusters {
 					c.lease = lease{}
 				}
@@ -116,7 +114,7 @@ func TestReplicaStillStartingIsNotSkipped(t *testing.T) {
 	}
 }
 
-// If two records name different databases, quorate cannot choose between them. If one differs from two others, it can.
+// A run fails if two state ConfigMaps record different database IDs. If two of three agree, it uses their ID.
 func TestTwoDatabasesOnRecord(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -135,7 +133,7 @@ func TestTwoDatabasesOnRecord(t *testing.T) {
 	})
 }
 
-// A context that reaches another cluster than most have on record changes nothing there.
+// If a kubeconfig context reaches a different cluster than a majority has recorded, the run restarts nothing.
 func TestAnotherClusterThanRecorded(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -152,7 +150,7 @@ func TestAnotherClusterThanRecorded(t *testing.T) {
 	})
 }
 
-// A hold that was planned for fewer replicas holds all of them.
+// A partition pin that was planned for fewer replicas still covers all of them.
 func TestHoldAfterTheSetGrew(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -162,7 +160,7 @@ func TestHoldAfterTheSetGrew(t *testing.T) {
 			if e.Type == rollout.EventStepStart && e.Step == "west/rest/bank" {
 				s := f.clusters["west"].sets["bank"]
 				s.write(func(n *spec) { n.replicas = 4 })
-				f.lastForeignChange = time.Now() // somebody grew it by hand
+				f.lastForeignChange = time.Now() // the scale-up is manual
 			}
 		}
 		if err := c.execute(); err != nil {
@@ -174,8 +172,7 @@ func TestHoldAfterTheSetGrew(t *testing.T) {
 	})
 }
 
-// A replica that breaks just before its step is mended by that step. A set with pod management OrderedReady would never
-// replace it by itself.
+// A StatefulSet with podManagementPolicy OrderedReady would never replace the failed pod by itself.
 func TestReplicaBreaksBeforeItsStep(t *testing.T) {
 	t.Parallel()
 	for _, ordered := range []bool{false, true} {
@@ -186,7 +183,7 @@ func TestReplicaBreaksBeforeItsStep(t *testing.T) {
 			one, two := want(imageOne), want(imageTwo)
 			one.profile, two.profile = noHooks, noHooks
 			f.mustApply(one, "install")
-			f.database.initialised = true // from here on the rules apply
+			f.database.initialised = true // the invariants apply from here on
 			c := f.prepare(two, "update")
 			c.on = func(e rollout.Event) {
 				if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2/soak" {

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A run does not say that something can fail safely while copies of the data are missing on replicas that are ready.
 func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
 	t.Parallel()
 	more := want(imageTwo)
@@ -29,8 +28,8 @@ func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
 					return
 				}
 				sure++
-				for _, id := range f.database.underReplicated(f.now()) { // events come under the model's lock
-					if f.database.members[id].up { // else it has just gone, which the run has yet to see
+				for _, id := range f.database.underReplicated(f.now()) { // events are delivered with the simulator's mutex held
+					if f.database.members[id].up { // otherwise it just went down, and the run has not observed that yet
 						t.Errorf("%s: reports tolerating a region loss at %s, but %s lacks data replicas\n%s", name, e.Time, id, f.tail())
 					}
 				}

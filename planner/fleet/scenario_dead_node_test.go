@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A disk is lost in the evening and replaced in the morning. By then no node passes on the address of the dead one, and it tells of no
-// copies while they move, which takes much longer than a step may wait.
+// A volume is lost and replaced many hours later. By then the dead node's address has expired from gossip, and the node reports no range
+// count while its ranges move, which takes much longer than the step timeout.
 func TestANodeThatDiedLongAgoIsReplaced(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

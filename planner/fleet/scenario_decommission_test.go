@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Bootstrap, cancelling a removal, scale-down and replace all run commands that have to repeat --cluster-name.
+// Bootstrap, cancelling a removal, scale-down and replace all run commands that must pass --cluster-name.
 func TestCommandsRepeatClusterName(t *testing.T) {
 	withBase := func(base string) func(*fleet) {
 		return func(f *fleet) {
@@ -45,7 +45,7 @@ func TestDecommissionSurvivesRestartOfRemainingReplica(t *testing.T) {
 	})
 }
 
-// Skipping the checks is what lets data keep moving while a remaining replica stays down for longer than rollout.timeout.
+// Skipping the checks lets data keep moving while a remaining replica is down for longer than rollout.timeout.
 func TestDecommissionSkipsChecksOnceStarted(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

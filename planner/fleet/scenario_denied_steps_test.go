@@ -66,7 +66,7 @@ func TestAdviceAfterDeniedRetention(t *testing.T) {
 	}
 }
 
-// A quota without room for the kept PVC does not block a replacement whose original PVC is already gone.
+// A quota that denies the retained PVC does not block a replacement whose original PVC is already deleted.
 func TestQuotaDeniesKeptClaim(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// destroy prepares a run of `quorate destroy`.
 func (f *fleet) destroy(w wanted, id string, data bool) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -27,7 +26,7 @@ func (f *fleet) mustDestroy(w wanted, id string, data bool) {
 	}
 }
 
-// left counts what is left in the clusters.
+// left covers all clusters. The pod count includes StatefulSets.
 func (f *fleet) left() (pods, claims, records int, objects []regions.ObjectRef) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -45,8 +44,7 @@ func (f *fleet) left() (pods, claims, records int, objects []regions.ObjectRef) 
 	return pods, claims, records, objects
 }
 
-// A deployment that was taken out of its clusters leaves its volumes, and the next apply brings the same database back.
-// If the data is destroyed too, nothing is left.
+// A destroy keeps the PVCs, and the next apply restores the same database. With --delete-data nothing remains.
 func TestDestroy(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -64,7 +62,7 @@ func TestDestroy(t *testing.T) {
 	})
 }
 
-// Half an installation is taken out like a whole one, and does not count as one afterwards.
+// A partial installation is destroyed like a complete one, and does not count as installed afterwards.
 func TestDestroyOfHalfAnInstallation(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -83,7 +81,7 @@ func TestDestroyOfHalfAnInstallation(t *testing.T) {
 	})
 }
 
-// Somebody has deleted the namespace of one cluster by hand. What is left elsewhere is destroyed all the same.
+// One cluster's namespace was deleted manually. The other clusters are still destroyed.
 func TestDestroyWithoutANamespace(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -110,7 +108,6 @@ func TestDestroyWithoutANamespace(t *testing.T) {
 	})
 }
 
-// A destroy is not done, and has something left to do, while a StatefulSet is still being deleted.
 func TestDestroyWhileASetEnds(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

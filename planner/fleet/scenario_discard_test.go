@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inSevens has two replicas more than inFives.
+// inSevens has one more replica in east and in west than fiveNodeCockroach.
 func inSevens() wanted {
 	w := want(imageOne)
 	w.replicas = map[string]int{"east": 3, "west": 3, "north": 1}
 	return w
 }
 
-// shrunk installs a database, and removes a replica each in two clusters. It returns the names of their disks.
+// shrunk installs a database, removes one replica from each of two clusters, and returns the names of the retained PVCs.
 func (f *fleet) shrunk() []string {
 	f.t.Helper()
 	f.mustApply(inSevens(), "install")
@@ -30,7 +30,7 @@ func (f *fleet) shrunk() []string {
 	return names
 }
 
-// aside returns what `quorate volumes` lists.
+// aside returns the names that `quorate volumes` lists.
 func (f *fleet) aside() (names []string) {
 	for _, state := range planner.States(f.input(inFives(imageOne), "list").Observed) {
 		for _, disk := range regions.Aside(state) {
@@ -40,14 +40,13 @@ func (f *fleet) aside() (names []string) {
 	return names
 }
 
-// discards prepares `quorate volumes delete`.
 func (f *fleet) discards(id string, names ...string) *command {
 	f.t.Helper()
 	in := f.input(inFives(imageOne), id)
 	return f.command(in, planner.BuildDiscard(in, names), id)
 }
 
-// disks counts the volumes of all clusters, and what their records say of any.
+// disks returns the number of PVs in all clusters, and the number of volumes that the state ConfigMaps record.
 func (f *fleet) disks() (volumes, recorded int) {
 	f.do(func() {
 		for _, c := range f.clusters {
@@ -57,7 +56,7 @@ func (f *fleet) disks() (volumes, recorded int) {
 	return volumes, recorded
 }
 
-// discardKinds delete disks that were given up: by their names, and with everything else. The command that goes on is the same.
+// discardKinds delete retained volumes, by name or with a destroy.
 func discardKinds() []kind {
 	w := inFives(imageOne)
 	left := func(want int) func(*fleet) {
@@ -67,10 +66,10 @@ func discardKinds() []kind {
 			}
 		}
 	}
-	var named sync.Map // by fleet
+	var named sync.Map // the volume names of each simulator
 	byName := func(f *fleet, id string) *command {
 		names, _ := named.Load(f)
-		if len(f.aside()) == 0 { // the killed run had come to its end, and the names are unknown
+		if len(f.aside()) == 0 { // the crashed run had finished, so the names no longer exist
 			return f.command(f.input(w, id), &planner.Plan{}, id)
 		}
 		return f.discards(id, names.([]string)...)
@@ -87,7 +86,8 @@ func discardKinds() []kind {
 	}
 }
 
-// Kept disks outlive a destroy without the data, and can be deleted while no replica runs. That does not count as an installation.
+// Retained PVCs survive a destroy without --delete-data, and can be deleted while no replica runs. That does not count as an
+// installation.
 func TestDiscard(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -111,7 +111,7 @@ func TestDiscard(t *testing.T) {
 	})
 }
 
-// A disk that was left under its name is deleted without rights on volumes, unless somebody has scaled up by hand since the plan was made.
+// A PVC that kept its name can be deleted without permissions on PVs, unless the StatefulSet was scaled up manually after planning.
 func TestDiscardOfLeftDisks(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -134,7 +134,7 @@ func TestDiscardOfLeftDisks(t *testing.T) {
 	})
 }
 
-// Wherever the keeping of a disk was interrupted, a destroy with the data leaves no volume behind.
+// Wherever the retention of a PVC was interrupted, `destroy --delete-data` leaves no PV.
 func TestDestroyOfHalfKeptDisks(t *testing.T) {
 	t.Parallel()
 	for _, op := range []string{"retain", "give-up", "point-volume", "keep"} {
@@ -155,7 +155,7 @@ func TestDestroyOfHalfKeptDisks(t *testing.T) {
 	}
 }
 
-// The controllers write volumes and claims too. A write that comes after one of theirs is repeated.
+// Kubernetes controllers also update PVs and PVCs, so these writes can conflict.
 func TestKeepingRepeatsWhatChanged(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -173,7 +173,7 @@ func TestKeepingRepeatsWhatChanged(t *testing.T) {
 	})
 }
 
-// A claim that had no volume when it was put on record may have one by the time it is given up.
+// A PVC that was unbound when it was recorded may be bound by the time it is deleted.
 func TestReplacedClaimIsBoundLate(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -182,7 +182,7 @@ func TestReplacedClaimIsBoundLate(t *testing.T) {
 		c := f.command(in, plan, "replace")
 		c.on = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Kind == string(planner.KindGiveUp) {
-				f.clusters["east"].record.Moves[0].Disks[0].Volume = "" // events come under the fleet's lock
+				f.clusters["east"].record.Moves[0].Disks[0].Volume = "" // events are delivered with the simulator's mutex held
 			}
 		}
 		f.must(c)

@@ -16,15 +16,14 @@ func bankIn(cluster string, ordinal int) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}
 }
 
-// loseDisk prepares the command by which a person names the replica that may lose its disk.
+// loseDisk prepares an apply with --discard-volume.
 func (f *fleet) loseDisk(w wanted, id regions.ReplicaID, run string) *command {
 	in := f.input(w, run)
 	in.LoseDisk = id
 	return f.command(in, planner.Build(in), run)
 }
 
-// renewDisks names one replica after the other, until no claim is being deleted any more. It returns how many there
-// were.
+// renewDisks runs an apply with --discard-volume for each terminating PVC in turn, and returns their number.
 func (f *fleet) renewDisks(w wanted, run string) (renewed int) {
 	f.t.Helper()
 	for _, name := range f.names() {
@@ -39,8 +38,7 @@ func (f *fleet) renewDisks(w wanted, run string) (renewed int) {
 	return renewed
 }
 
-// Somebody deletes all claims of a cluster. No update takes a replica down there until a person has named each of them,
-// one after the other.
+// All PVCs of a cluster are deleted. No update restarts a replica there until the user has named each one with --discard-volume.
 func TestDeletedClaims(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -67,7 +65,7 @@ func TestDeletedClaims(t *testing.T) {
 	})
 }
 
-// If somebody deletes a claim while a run lasts, the run ends before it takes that replica down.
+// The run fails before it takes that replica down.
 func TestClaimDeletedDuringARun(t *testing.T) {
 	t.Parallel()
 	last := bankIn("north", 0)
@@ -94,7 +92,7 @@ func TestClaimDeletedDuringARun(t *testing.T) {
 	}
 }
 
-// A run that loses a disk may die anywhere: the same command goes on, and ends once the data is whole.
+// After a crash at any write, a re-run resumes, and finishes once the data is fully replicated.
 func TestCrashesWhileADiskIsLost(t *testing.T) {
 	t.Parallel()
 	id := bankIn("west", 1)
@@ -121,7 +119,7 @@ func TestCrashesWhileADiskIsLost(t *testing.T) {
 	}
 }
 
-// If somebody deletes a namespace, its replicas go too. Nothing is planned there until it is gone; then they come back.
+// Deleting a namespace deletes its replicas. Nothing is planned in that cluster until the namespace is gone; then they are recreated.
 func TestDeletedNamespace(t *testing.T) {
 	t.Parallel()
 	for name, during := range map[string]bool{"between runs": false, "during a run": true} {
@@ -149,7 +147,7 @@ func TestDeletedNamespace(t *testing.T) {
 	}
 }
 
-// copyElsewhere makes the database copy missing data to the replicas that are left, as it does after a while.
+// copyElsewhere simulates the database re-replicating their data to the remaining replicas.
 func (f *fleet) copyElsewhere() {
 	for _, m := range f.database.members {
 		if last := len(m.troubles) - 1; !m.up && m.troubles[last].to.IsZero() {
@@ -158,8 +156,7 @@ func (f *fleet) copyElsewhere() {
 	}
 }
 
-// A certificate authority is not replaced if a replica, which would have to restart for it, would lose its disk: that
-// replica would not trust the others.
+// A CA rotation restarts every replica. One that lost its volume in that restart would not trust the others.
 func TestRotationWaitsForDisks(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What a deployment goes through apart from changes of its members works with a list that runs write, too.
+// Operations other than membership changes also work with a member list that quorate maintains.
 func TestLifeWithAListOfMembers(t *testing.T) {
 	w := fiveMembers()
 	lives := func(through func(*fleet)) func(*fleet) {
@@ -39,7 +39,7 @@ func TestLifeWithAListOfMembers(t *testing.T) {
 	})
 }
 
-// Something else goes wrong while a member is half in or half out.
+// A second failure occurs while a member is partially added or removed.
 func TestMishapsHalfway(t *testing.T) {
 	halfway := func(from, to wanted, when func(*entry) bool, mishap func(*fleet)) func(*fleet) {
 		return func(f *fleet) {
@@ -87,8 +87,8 @@ func TestMishapsHalfway(t *testing.T) {
 	})
 }
 
-// A run dies before it has touched the replica that it was to replace, and another replica loses its disk. The promise keeps the first
-// from going down now, so the other comes first.
+// A replace crashes before it changes its replica, and another replica loses its volume. The survival goal now forbids taking the first
+// one down, so the second is replaced first.
 func TestLostDiskBeforeAnUntouchedOne(t *testing.T) {
 	first, lost := bankIn("east", 1), bankIn("west", 0)
 	overtakes := func(w wanted) func(*fleet) {
@@ -106,7 +106,7 @@ func TestLostDiskBeforeAnUntouchedOne(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){"etcd": overtakes(fiveMembers()), "cockroachdb": overtakes(sevenNodes())})
 }
 
-// A file from before the line was added would take the guard against a second database away, and the plan says so.
+// A topology file without `membership: dynamic` would remove the protection against bootstrapping a second cluster.
 func TestFixedListComesBack(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -123,7 +123,7 @@ func TestFixedListComesBack(t *testing.T) {
 	})
 }
 
-// A member without a vote is not missed, so the plan says what a status says: as much may fail as before it came.
+// A learner has no vote, so the plan, like the status, reports the same fault tolerance as before it joined.
 func TestPromiseBesideALearner(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -138,7 +138,7 @@ func TestPromiseBesideALearner(t *testing.T) {
 	})
 }
 
-// Once the former member of a replica is out, the database counts one voter less. People are not told that another one is down.
+// Once a replica's previous member is removed, the database has one voter fewer. The replica must not also count as a voter that is down.
 func TestQuorumWhileOneIsReplaced(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -158,8 +158,8 @@ func TestQuorumWhileOneIsReplaced(t *testing.T) {
 	})
 }
 
-// A member that is to leave second fails after the plan was made. Without the first one nothing more could fail, so the run waits, and
-// the next one takes the failed member out first.
+// The second member to be removed fails after planning. Removing the first would leave no quorum margin, so the run times out, and the
+// next run removes the failed member first.
 func TestAnotherLeaverFails(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -174,7 +174,7 @@ func TestAnotherLeaverFails(t *testing.T) {
 	})
 }
 
-// Of a database that cannot list its members, a disk is replaced all the same, and no replica is removed.
+// If the database cannot list its members, a volume can still be replaced, but a scale-down is refused.
 func TestMembersThatCannotBeListed(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

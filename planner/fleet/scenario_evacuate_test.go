@@ -10,14 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evacuate prepares a run of `quorate region evacuate`.
 func (f *fleet) evacuate(w wanted, region, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
 	return f.command(in, planner.BuildEvacuate(in, planner.Evacuation{Region: region}), id)
 }
 
-// restore prepares a run of `quorate region restore`.
 func (f *fleet) restore(w wanted, region, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -35,7 +33,7 @@ func (f *fleet) must(c *command) {
 	}
 }
 
-// gone checks that no replica of a cluster is left, but every disk.
+// gone checks that a cluster has no pods and no leader, but still has all its PVCs.
 func (f *fleet) gone(w wanted, cluster string) {
 	f.t.Helper()
 	time.Sleep(5 * time.Second)
@@ -47,7 +45,7 @@ func (f *fleet) gone(w wanted, cluster string) {
 	}
 }
 
-// withdrawn checks that no name leads to a cluster's replicas any more. It runs under the lock.
+// withdrawn checks that no DNS record points to a cluster's replicas. The caller must hold the mutex.
 func (f *fleet) withdrawn(cluster string) {
 	f.t.Helper()
 	for name, ip := range f.database.published {
@@ -57,7 +55,7 @@ func (f *fleet) withdrawn(cluster string) {
 	}
 }
 
-// A region goes without a gap in the service, no apply brings it back, and restoring it leaves everything as it was.
+// An evacuation causes no downtime, an apply does not undo it, and a restore returns to the previous state.
 func TestEvacuate(t *testing.T) {
 	t.Parallel()
 	for name, install := range map[string]func(*fleet) wanted{
@@ -95,8 +93,8 @@ func TestEvacuate(t *testing.T) {
 	}
 }
 
-// An evacuation was killed after the replicas had ended. The next run looks at the region, which no run watches any
-// more, and does not wait for a watch of it.
+// An evacuation crashes after its pods have terminated. Runs no longer watch that region, so the re-run must read it instead of waiting
+// for a watch event.
 func TestEvacuationKilledNearItsEnd(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -131,7 +129,7 @@ func TestEvacuationKilledNearItsEnd(t *testing.T) {
 	})
 }
 
-// Changes that were made elsewhere while a region was away are made there when it comes back.
+// Changes that were applied during an evacuation reach the region when it is restored.
 func TestUpdateWhileEvacuated(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -148,7 +146,7 @@ func TestUpdateWhileEvacuated(t *testing.T) {
 	})
 }
 
-// failover prepares a drill that moves to the other regions and back.
+// failover prepares a drill that evacuates r-east and restores it.
 func (f *fleet) failover(w wanted, id string) *command {
 	in := f.input(w, id)
 	drill := planner.Drill{
@@ -168,8 +166,7 @@ func replicasOf(in planner.Input, region string) []regions.ReplicaID {
 	return out
 }
 
-// Such a drill ends with everything as before. Even if its run died, the next apply brings the region back, long
-// afterwards.
+// A failover drill returns to the previous state. If it crashes, the next apply restores the region, even much later.
 func TestFailoverAndFailback(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -191,7 +188,6 @@ func TestFailoverAndFailback(t *testing.T) {
 	})
 }
 
-// If a replica goes down elsewhere while the region is away, the drill ends at once.
 func TestFailoverEndsWhenOthersFall(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -206,7 +202,7 @@ func TestFailoverEndsWhenOthersFall(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "west/bank-1") || f.Now().Sub(fell) > time.Minute {
 			t.Errorf("%s after the other failure, the drill ended with %v", f.Now().Sub(fell), err)
 		}
-		in := f.input(w, "back") // the other one stays away
+		in := f.input(w, "back") // the failed replica stays down
 		_ = f.command(in, planner.BuildFailback(in, "r-east", replicasOf(in, "r-east")), "back").execute()
 		for name, p := range f.clusters["east"].pods {
 			if !p.up() || p.readySince.Sub(fell) > 2*time.Minute {
@@ -219,7 +215,7 @@ func TestFailoverEndsWhenOthersFall(t *testing.T) {
 	})
 }
 
-// If the others are not well without the region, it comes back after two minutes and a look at them.
+// The drill ends after two minutes and a health check of the remaining regions.
 func TestFailoverEndsWhenOthersAreUnwell(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -238,7 +234,7 @@ func TestFailoverEndsWhenOthersAreUnwell(t *testing.T) {
 	})
 }
 
-// Somebody interrupts such a drill at any step. It ends soon, and what it has evacuated is brought back.
+// A drill that is interrupted at any step ends promptly, and the region that it evacuated is restored.
 func TestInterruptedFailover(t *testing.T) {
 	t.Parallel()
 	brought := 0
@@ -268,7 +264,7 @@ func TestInterruptedFailover(t *testing.T) {
 				brought++
 				f.must(f.command(in, plan, "back"))
 			}
-			f.mustApply(w, "look") // to check the database, which a run that did not end well has left undone
+			f.mustApply(w, "look") // runs the health check that the interrupted drill skipped
 			f.settled(w)
 		})
 	}
@@ -277,7 +273,7 @@ func TestInterruptedFailover(t *testing.T) {
 	}
 }
 
-// Replicas that somebody has ended by hand, or that still end, leave with their region like the others. An evacuation starts none.
+// Replicas that were deleted manually, or are still terminating, are evacuated like the others. An evacuation starts no replica.
 func TestEvacuationOfReplicasThatEndAlready(t *testing.T) {
 	t.Parallel()
 	for name, hand := range map[string]func(*cluster){
@@ -288,7 +284,7 @@ func TestEvacuationOfReplicasThatEndAlready(t *testing.T) {
 			simulate(t, defaults(), func(f *fleet) {
 				w := installed(f)
 				f.do(func() { hand(f.clusters["east"]) })
-				time.Sleep(2 * time.Second) // its controller sees it
+				time.Sleep(2 * time.Second) // let the controller observe the change
 				c := f.evacuate(w, "r-east", "leave")
 				if added := c.plan.Summary.Added; added > 0 {
 					t.Errorf("%d replicas start", added)

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evict asks for a replica's eviction, as a drain does. Every cluster has a budget of one. If the eviction is allowed,
-// the pod is deleted a moment later.
+// evict requests a replica's eviction, as a node drain does. Each cluster has a disruption budget of one. If the eviction is allowed, the
+// pod is deleted shortly afterwards.
 func (f *fleet) evict(cluster string, ordinal int) (evicted *pod) {
 	f.do(func() {
 		c := f.clusters[cluster]
@@ -28,7 +28,6 @@ func (f *fleet) evict(cluster string, ordinal int) (evicted *pod) {
 	return evicted
 }
 
-// clustersDown returns the clusters in which replicas do not serve.
 func (f *fleet) clustersDown() []string {
 	var out []string
 	f.do(func() {
@@ -41,7 +40,7 @@ func (f *fleet) clustersDown() []string {
 	return out
 }
 
-// drain evicts all replicas one after another, each when the one before is back. It begins where an update ends.
+// drain evicts the replicas in reverse update order, and waits for each one to return.
 func (f *fleet) drain(w wanted) {
 	for _, id := range slices.Backward(updateOrder(w)) {
 		evicted := f.evict(id.Cluster, id.Ordinal)
@@ -54,8 +53,8 @@ func (f *fleet) drain(w wanted) {
 	}
 }
 
-// A drain of all nodes during an upgrade ends, and so does the upgrade. Together they never take down replicas of two
-// clusters at once, even if nothing asks the database between two updates.
+// A drain of all nodes and a concurrent upgrade both finish. They never take down replicas in two clusters at once, even without database
+// health checks.
 func TestDrainDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) { f.drainedDuring(want(imageOne), want(imageTwo)) })
@@ -96,15 +95,14 @@ func (f *fleet) drainedDuring(one, two wanted) {
 	f.settled(two)
 }
 
-// While a replica is updated, evictions elsewhere are refused, however long that takes. A moment after its gate they
-// are allowed.
+// While a replica is updated, evictions in other clusters are blocked, however long it takes. They are allowed after its health check.
 func TestEvictionsElsewhereAreRefused(t *testing.T) {
 	t.Parallel()
 	opts := defaults()
 	opts.even = true
 	simulate(t, opts, func(f *fleet) {
 		installed(f)
-		f.do(func() { f.opts.startTime = 2 * time.Minute }) // half of it to end, to run, and to be ready
+		f.do(func() { f.opts.startTime = 2 * time.Minute }) // half of this each to terminate, to start and to become ready
 		two := want(imageTwo)
 		c := f.prepare(two, "update")
 		var refused, allowed bool
@@ -125,7 +123,7 @@ func TestEvictionsElsewhereAreRefused(t *testing.T) {
 	})
 }
 
-// If a run is killed, the clusters forget within two minutes that they should refuse evictions.
+// If a run crashes, the eviction block expires within two minutes.
 func TestEvictionsAfterACrash(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -133,7 +131,7 @@ func TestEvictionsAfterACrash(t *testing.T) {
 		c := f.prepare(want(imageTwo), "killed")
 		c.on = func(e rollout.Event) {
 			if e.Step == "west/partition/bank-2/gate" && e.Type == rollout.EventStepStart {
-				_ = c.crash() // the hook has the lock
+				_ = c.crash() // event hooks hold the mutex
 			}
 		}
 		if err := c.execute(); err == nil {
@@ -149,7 +147,7 @@ func TestEvictionsAfterACrash(t *testing.T) {
 	})
 }
 
-// If evictions cannot be refused, the update goes on all the same, and each cluster is noted once.
+// The run reports each affected cluster once.
 func TestEvictionsThatCannotBeRefused(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -182,7 +180,7 @@ func TestEvictionsThatCannotBeRefused(t *testing.T) {
 	})
 }
 
-// A run that is asked to stop before the gate allows evictions again.
+// A run that is stopped before the health check unblocks evictions.
 func TestEvictionsAfterAStop(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -202,8 +200,7 @@ func TestEvictionsAfterAStop(t *testing.T) {
 	})
 }
 
-// If a replica goes down just before evictions are refused, the run sees that and waits for it; evictions are allowed
-// meanwhile.
+// If a replica goes down just before evictions are blocked, the run waits for it and allows evictions in the meantime.
 func TestLastEvictionBeforeTheUpdate(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -237,7 +234,7 @@ func TestLastEvictionBeforeTheUpdate(t *testing.T) {
 	})
 }
 
-// If somebody pauses a run between refusing evictions and its act, evictions are allowed for as long as it is paused.
+// The run is paused after it blocks evictions, but before it lowers the partition.
 func TestEvictionsWhilePaused(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -104,7 +104,7 @@ func TestRerunOutlastsResizerBackoff(t *testing.T) {
 	}
 }
 
-// nextStepOf runs a command that has to fail, and returns the advice of its error.
+// nextStepOf runs a command that must fail, and returns the advice in its error.
 func (f *fleet) nextStepOf(c *command) string {
 	f.t.Helper()
 	assert.Assert(f.t, len(c.plan.Refusals) == 0, "%v", c.plan.Refusals)
@@ -188,7 +188,7 @@ func TestSmallerSizeBeforeKubernetes132(t *testing.T) {
 	})
 }
 
-// staleQuota rejects StatefulSets until the quota controller has noticed a deletion.
+// staleQuota rejects new StatefulSets until the quota controller has observed a deletion.
 type staleQuota struct {
 	rollout.StatefulSets
 	rejections *int
@@ -213,7 +213,7 @@ func TestRecreationOutlastsStaleQuotaUsage(t *testing.T) {
 	})
 }
 
-// quorumLosses take a majority of replicas down in ways that larger volumes do not fix.
+// quorumLosses take a replica down in ways that a larger volume does not fix.
 func quorumLosses() map[string]func(*fleet, regions.ReplicaID) {
 	return map[string]func(*fleet, regions.ReplicaID){
 		"unready":      func(f *fleet, id regions.ReplicaID) { f.hang(id.String()) },

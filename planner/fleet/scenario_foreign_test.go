@@ -7,15 +7,15 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// A database that is not the one on record ends the run at the next gate, however healthy its figures are, and no
-// further replica is taken down.
+// If a database's ID is not the recorded one, the next health check fails the run, however healthy its metrics are. No further replica is
+// taken down.
 func TestTheGateKnowsAnotherDatabase(t *testing.T) {
 	simulate(t, defaults(), func(f *fleet) {
 		installed(f)
 		c := f.prepare(want(imageTwo), "update")
 		c.on = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && strings.HasSuffix(e.Step, "/partition/bank-2/gate") && f.cockroachDB().foreign == "" {
-				f.cockroachDB().foreign = "north" // the hook has the lock
+				f.cockroachDB().foreign = "north" // event hooks hold the mutex
 			}
 		}
 		stopped(t, c.execute(), databaseID)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// broke takes the rules that were broken off the list, and tells whether one of them says something.
+// broke clears the recorded invariant violations, and reports whether one of them contained the text.
 func (f *fleet) broke(text string) (found bool) {
 	f.do(func() {
 		found = slices.ContainsFunc(f.violations, func(v string) bool { return strings.Contains(v, text) })
@@ -20,13 +20,13 @@ func (f *fleet) broke(text string) (found bool) {
 	return found
 }
 
-// waiting returns why the container of a replica waits.
 func (f *fleet) waiting(id regions.ReplicaID) (why string) {
 	f.look(func() { why = f.clusters[id.Cluster].pods[id.Pod()].waiting })
 	return why
 }
 
-// Two empty disks that reach no survivor found a second database if their list is fixed, and end with an error otherwise.
+// Two members with empty volumes that cannot reach the third bootstrap a second cluster with static membership. With dynamic membership
+// they exit with an error.
 func TestTwoEmptyDisks(t *testing.T) {
 	emptied := func(f *fleet, w wanted) {
 		f.mustApply(w, "install")
@@ -53,7 +53,7 @@ func TestTwoEmptyDisks(t *testing.T) {
 	})
 }
 
-// A replica whose disk is of no use stays out, whatever is applied, until it is replaced.
+// A replica with an unusable volume stays down, whatever is applied, until it is replaced.
 func TestReplace(t *testing.T) {
 	id := bankIn("east", 0)
 	type mishap struct {
@@ -88,7 +88,7 @@ func TestReplace(t *testing.T) {
 	scenarios(t, all)
 }
 
-// Several disks are lost at once, or a whole cluster: their replicas come back one after the other.
+// Several volumes, or a whole cluster, are lost at once. The replicas are replaced sequentially.
 func TestReplaceOfSeveral(t *testing.T) {
 	first, second := bankIn("east", 0), bankIn("east", 1)
 	lost := func(w wanted) func(*fleet) {
@@ -125,7 +125,7 @@ func TestReplaceOfSeveral(t *testing.T) {
 	})
 }
 
-// The list stays open for a founder that has not started, until it does or is replaced.
+// The member list stays in bootstrap mode until every initial member has started or been replaced.
 func TestFounderThatNeverStarted(t *testing.T) {
 	id, w := bankIn("north", 0), threeMembers()
 	begun := func(f *fleet) {
@@ -152,7 +152,7 @@ func TestFounderThatNeverStarted(t *testing.T) {
 	})
 }
 
-// A list that is missing or open is closed before anything else is done.
+// A member list that is missing or still open is closed before any other step.
 func TestListsAreClosedFirst(t *testing.T) {
 	w := fiveMembers()
 	mended := func(spoil func(*fleet, *cluster), next func(*fleet) *command) func(*fleet) {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A new size reaches every volume and every StatefulSet, and no pod changes.
+// A new size reaches every PVC and every StatefulSet, and no pod restarts.
 func TestDisksGrow(t *testing.T) {
 	t.Parallel()
 	for name, w := range everyDatabase() {
@@ -42,7 +42,7 @@ func TestDisksOfOneClusterGrow(t *testing.T) {
 	})
 }
 
-// The cluster that is last in the order objects, and nothing changes in any.
+// If the last cluster in rollout order rejects the expansion, no cluster is changed.
 func TestEveryClusterIsAskedBeforeDisksGrow(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes().with(2, 2, 2)
@@ -73,7 +73,7 @@ func TestEveryClusterIsAskedBeforeDisksGrow(t *testing.T) {
 	}
 }
 
-// A quota that is used up between the plan and the run stops it at that claim.
+// A quota that is exhausted after planning stops the run at that PVC.
 func TestAClaimThatIsRefusedStopsTheRun(t *testing.T) {
 	w := fiveNodes()
 	onDisks(t, whileMounted, w, func(f *fleet) {
@@ -85,7 +85,8 @@ func TestAClaimThatIsRefusedStopsTheRun(t *testing.T) {
 	})
 }
 
-// The fifth of nine fails. What grew stays grown, no StatefulSet is made anew, and the same command goes on once the driver is mended.
+// The fifth of nine expansions fails. The expanded PVCs keep their size, no StatefulSet is recreated, and a re-run resumes once the
+// driver is fixed.
 func TestADriverFailsForOneClaim(t *testing.T) {
 	t.Parallel()
 	for _, stage := range []regions.ResizeStage{regions.ResizeFailed, regions.ResizeInfeasible} {
@@ -115,7 +116,6 @@ func TestADriverFailsForOneClaim(t *testing.T) {
 	}
 }
 
-// A driver that fails for a moment is waited for.
 func TestADriverRecoversByItself(t *testing.T) {
 	w := wantEtcd(etcdOne)
 	onDisks(t, whileMounted, w, func(f *fleet) {
@@ -129,7 +129,7 @@ func TestADriverRecoversByItself(t *testing.T) {
 	})
 }
 
-// A size that cannot be had is lowered: to one that can, or back to what the volumes have.
+// An infeasible size is lowered to a feasible one, or to the current capacity.
 func TestASizeIsLoweredAfterItWasInfeasible(t *testing.T) {
 	t.Parallel()
 	w := wantEtcd(etcdOne)
@@ -139,7 +139,7 @@ func TestASizeIsLoweredAfterItWasInfeasible(t *testing.T) {
 				f.drivers(func(d *driver) { d.largest = 4 << 30 })
 				f.fails(f.prepare(w.sized("100Gi"), "too-large"))
 				f.must(f.prepare(w.sized(size), "lower"))
-				if f.settled(w.sized(size)); size != "1Gi" { // no claim may ask for just what it has
+				if f.settled(w.sized(size)); size != "1Gi" { // a request cannot be lowered to exactly the current capacity
 					f.fitted(w.sized(size))
 				}
 			})
@@ -147,7 +147,7 @@ func TestASizeIsLoweredAfterItWasInfeasible(t *testing.T) {
 	}
 }
 
-// What somebody has enlarged is taken up: the plan names the size for the file, and with that only the StatefulSets change.
+// The plan suggests the actual size for the topology file. With that size, only the StatefulSets change.
 func TestDisksThatWereEnlargedByHand(t *testing.T) {
 	w := fiveNodes()
 	onDisks(t, whileMounted, w, func(f *fleet) {
@@ -168,7 +168,7 @@ func TestDisksThatWereEnlargedByHand(t *testing.T) {
 	})
 }
 
-// The size changes together with something else. New replicas begin with the new size, and those that leave do not grow.
+// New replicas start with the new size, and the PVCs of removed replicas are not expanded.
 func TestDisksGrowWithOtherChanges(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -197,7 +197,7 @@ func TestDisksGrowWithOtherChanges(t *testing.T) {
 	}
 }
 
-// An update that was cut off, or that failed, is ended before its StatefulSet is made anew.
+// An interrupted or failed update is finished before its StatefulSet is recreated.
 func TestDisksGrowAfterHalfAnUpdate(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes()
@@ -218,7 +218,7 @@ func TestDisksGrowAfterHalfAnUpdate(t *testing.T) {
 	}
 }
 
-// fill makes the disks of replicas so full that their processes end.
+// fill fills the replicas' volumes, so that their processes crash.
 func (f *fleet) fill(ids ...regions.ReplicaID) {
 	f.do(func() {
 		f.lastForeignChange = f.now()
@@ -230,7 +230,7 @@ func (f *fleet) fill(ids ...regions.ReplicaID) {
 	time.Sleep(20 * time.Minute)
 }
 
-// Replicas that are down for want of room hold nothing back, even if the database has no quorum without them.
+// Replicas that are down because their volumes are full do not block the expansion, even without quorum.
 func TestFullDisksGrow(t *testing.T) {
 	t.Parallel()
 	one, most := []regions.ReplicaID{bankIn("north", 0)}, []regions.ReplicaID{bankIn("north", 0), bankIn("east", 0), bankIn("west", 0)}
@@ -240,7 +240,7 @@ func TestFullDisksGrow(t *testing.T) {
 				onDisks(t, whileMounted, w, func(f *fleet) {
 					f.fill(full...)
 					f.must(f.prepare(w.sized("2Gi"), "grow"))
-					time.Sleep(6 * time.Minute) // virtual: the longest pause of a kubelet
+					time.Sleep(6 * time.Minute) // longer than the kubelet's maximum restart backoff
 					f.fitted(w.sized("2Gi"))
 					f.undisturbed()
 				})

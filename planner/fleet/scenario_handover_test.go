@@ -13,13 +13,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The images of a version that is replaced by one of a higher minor.
+// These images are one minor version apart.
 const (
 	etcdOne = "example.com/etcd:v3.6.16"
 	etcdTwo = "example.com/etcd:v3.7.3"
 )
 
-// installedEtcd starts a scenario with a database in which a given replica leads.
+// installedEtcd installs etcd and, if leader is not empty, makes that replica the leader.
 func installedEtcd(f *fleet, replicas map[string]int, leader string) wanted {
 	w := wantEtcd(etcdOne)
 	if replicas != nil {
@@ -47,7 +47,7 @@ func (f *fleet) handedOver() int {
 
 func five() map[string]int { return map[string]int{"east": 2, "west": 2, "north": 1} }
 
-// Whichever replica leads, it does not lead when it is restarted. Order, canary and ordinals stay as they are.
+// No replica is restarted while it is the leader. The transfer changes neither the update order nor the canary.
 func TestLeadershipMovesFirst(t *testing.T) {
 	t.Parallel()
 	for _, replicas := range []map[string]int{wantEtcd("").replicas, five()} {
@@ -62,7 +62,7 @@ func TestLeadershipMovesFirst(t *testing.T) {
 					}
 					moves := 1
 					if id == updateOrder(two)[0] {
-						moves = 2 // no other is updated yet: to the last one, and back in its turn
+						moves = 2 // no replica is updated yet, so leadership moves to the last one and later back
 					}
 					if got := f.handedOver(); got != moves {
 						t.Errorf("leadership was transferred %d times, want %d", got, moves)
@@ -73,12 +73,12 @@ func TestLeadershipMovesFirst(t *testing.T) {
 	}
 }
 
-// Leadership goes to a replica that is updated already, or otherwise to the one that will be updated last.
+// Leadership goes to an updated replica, or otherwise to the one that is updated last.
 func TestWhoLeadsNext(t *testing.T) {
 	t.Parallel()
 	for leader, next := range map[string]string{
-		"west/bank-1":  "north/bank-0", // the canary: no other is updated, and north comes last
-		"west/bank-0":  "west/bank-1",  // the canary is updated
+		"west/bank-1":  "north/bank-0", // the canary: no replica is updated yet, and north is last
+		"west/bank-0":  "west/bank-1",  // the canary is already updated
 		"north/bank-0": "west/bank-1",
 	} {
 		t.Run(leader, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestWhoLeadsNext(t *testing.T) {
 	}
 }
 
-// Moving leadership is in the journal, before and after.
+// The journal records both the intent and the result.
 func TestHandoverIsJournaled(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -122,7 +122,7 @@ func TestHandoverIsJournaled(t *testing.T) {
 	})
 }
 
-// If a member does not take leadership, or dies while it is offered, the next one is tried.
+// If a member rejects leadership or fails during the transfer, the next one is tried.
 func TestTransfereeFails(t *testing.T) {
 	t.Parallel()
 	for name, fails := range map[string]func(f *fleet, id regions.ReplicaID) bool{
@@ -145,7 +145,7 @@ func TestTransfereeFails(t *testing.T) {
 	}
 }
 
-// If leadership cannot be moved, nothing is restarted, and the error gives the reasons.
+// The error gives the reason for each candidate.
 func TestLeadershipStays(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -162,7 +162,7 @@ func TestLeadershipStays(t *testing.T) {
 	})
 }
 
-// Leadership that comes back by itself is moved again, and at last the step fails.
+// If leadership returns to the replica, it is transferred again. The third time, the step fails.
 func TestLeadershipComesBack(t *testing.T) {
 	t.Parallel()
 	for times, ends := range map[int]bool{1: true, 2: true, 3: false} {
@@ -193,7 +193,6 @@ func TestLeadershipComesBack(t *testing.T) {
 	}
 }
 
-// Leadership that moved by itself before the step asked is not moved again.
 func TestLeaderMovesByItself(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -208,18 +207,18 @@ func TestLeaderMovesByItself(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		f.settled(two)
-		if got := f.handedOver(); got != 1 { // away from east, in its turn
+		if got := f.handedOver(); got != 1 { // only away from east, when east is updated
 			t.Errorf("leadership was transferred %d times", got)
 		}
 	})
 }
 
-// While there is no leader, the replica that is about to be restarted may become the next one, so the run waits.
+// While there is no leader, the replica that is about to restart could be elected, so the run waits.
 func TestNobodyLeads(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
 		two := installedEtcd(f, nil, "east/bank-0").at(etcdTwo)
-		two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil } // its look would come before
+		two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil } // the health check would wait first
 		c := f.prepare(two, "update")
 		told := false
 		c.on = func(e rollout.Event) {
@@ -242,7 +241,7 @@ func TestNobodyLeads(t *testing.T) {
 	})
 }
 
-// A ready replica that does not say whether it leads is no reason to stop.
+// A ready replica that does not report whether it is the leader does not fail the run.
 func TestMuteReplica(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// orphan deletes a set without its pods, as `kubectl delete statefulset --cascade=orphan` does.
+// orphan acts like `kubectl delete statefulset --cascade=orphan`.
 func (c *cluster) orphan(pool string) {
 	s := c.deleteSet(pool)
 	if s == nil {
@@ -20,7 +20,6 @@ func (c *cluster) orphan(pool string) {
 	c.touch()
 }
 
-// cascade deletes a set with its pods.
 func (c *cluster) cascade(pool string) {
 	s := c.deleteSet(pool)
 	if s == nil {
@@ -44,7 +43,6 @@ func (c *cluster) deleteSet(pool string) *set {
 	return s
 }
 
-// uids returns the UIDs of the pods that there are, by replica.
 func (f *fleet) uids() map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	f.do(func() {
@@ -57,8 +55,8 @@ func (f *fleet) uids() map[regions.ReplicaID]string {
 	return out
 }
 
-// Sets that were deleted without their pods are made anew around them. No replica is restarted, in one cluster or in
-// all, and changes of the topology come afterwards, one replica at a time.
+// Recreating the StatefulSets restarts no replica, in one cluster or in all. Topology changes are rolled out afterwards, one replica at a
+// time.
 func TestSetsMadeAnew(t *testing.T) {
 	t.Parallel()
 	for _, clusters := range [][]string{{"west"}, {"west", "east"}, rolloutOrder} {
@@ -90,7 +88,7 @@ func TestSetsMadeAnew(t *testing.T) {
 	}
 }
 
-// If a pod in the middle, or at the end, has gone meanwhile, it comes back, and no other goes with it.
+// An orphaned pod with any ordinal is deleted. It is recreated, and no other pod restarts.
 func TestSetMadeAnewWithoutOne(t *testing.T) {
 	t.Parallel()
 	for _, ordinal := range []int{0, 1, 2} {
@@ -115,11 +113,11 @@ func TestSetMadeAnewWithoutOne(t *testing.T) {
 	}
 }
 
-// A replica that is missing between the pods comes back as it was, however late the controller sees the new set, and is
-// updated in its turn.
+// However late the controller observes the new StatefulSet, the missing pod returns with its previous template and is updated in its
+// turn.
 func TestMissingReplicaComesBackAsItWas(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(8) { // in some of them the controller would see the new template first
+	for seed := range uint64(8) { // with some seeds, the controller would observe the new template first
 		opts := defaults()
 		opts.seed, opts.controllerLag = seed, 3*time.Second
 		simulate(t, opts, func(f *fleet) {
@@ -139,7 +137,7 @@ func TestMissingReplicaComesBackAsItWas(t *testing.T) {
 	}
 }
 
-// Replicas whose set was deleted with them do not come back with a template that may never have worked.
+// Replicas that were deleted with their StatefulSet do not return with a template that may never have worked.
 func TestSetDeletedAfterAFailure(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -159,7 +157,7 @@ func TestSetDeletedAfterAFailure(t *testing.T) {
 	})
 }
 
-// If somebody deletes a set while a run lasts, the run ends, and the same command goes on.
+// The run fails, and a re-run resumes.
 func TestSetDeletedDuringARun(t *testing.T) {
 	t.Parallel()
 	for _, with := range []string{"pods", "orphans"} {
@@ -186,8 +184,8 @@ func TestSetDeletedDuringARun(t *testing.T) {
 	}
 }
 
-// Replicas whose sets were deleted with them come back as they were, and only then get a new image, one at a time: a
-// deletion is no way round the canary and the version at which the data is kept.
+// Replicas that were deleted with their StatefulSets return with the previous template, and are then updated one at a time. A deletion
+// bypasses neither the canary nor the pinned cluster version.
 func TestSetsDeletedWithTheirPods(t *testing.T) {
 	t.Parallel()
 	for _, clusters := range [][]string{{"east"}, rolloutOrder} {
@@ -209,7 +207,7 @@ func TestSetsDeletedWithTheirPods(t *testing.T) {
 	}
 }
 
-// Destroying a deployment leaves no pod behind that runs without a StatefulSet, even if one changes just before it is deleted.
+// A destroy leaves no orphaned pod, even if the deletion of one hits a conflict.
 func TestDestroyWithoutSets(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -231,9 +229,8 @@ func TestDestroyWithoutSets(t *testing.T) {
 	})
 }
 
-// Somebody deletes the StatefulSets after a run has looked at them, while it writes the first template. A template
-// alone would make them with replicas that nobody owns: the run ends, and the same command brings them back around
-// their pods.
+// The StatefulSets are deleted after the run has read them, while it applies the first template. Applying the template alone would create
+// them with an unowned replica count. The run fails, and a re-run recreates them without restarting their pods.
 func TestSetsDeletedBeneathAnApply(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -63,7 +63,6 @@ func TestUnreachableClusterStopsTheRun(t *testing.T) {
 	})
 }
 
-// A short outage is waited out.
 func TestShortOutageIsWaitedOut(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -116,8 +115,8 @@ func TestUpdateOfTwoAtOnce(t *testing.T) {
 	})
 }
 
-// A replica that was to be repaired comes back by itself while another one is down: it serves again, and is updated
-// only once the database is whole.
+// A replica that was due for repair recovers by itself while another one is down. It is serving again, so it is updated only once the
+// database is healthy.
 func TestRepairThatIsNoneAnyMore(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(sampling.Size(t, 2, 12)) {
@@ -142,7 +141,7 @@ func TestRepairThatIsNoneAnyMore(t *testing.T) {
 	}
 }
 
-// byHand deletes a pod as people and nodes do.
+// byHand deletes a pod outside of a run, as a user or a node failure would.
 func (f *fleet) byHand(cluster string, ordinal int) {
 	s := f.clusters[cluster].sets["bank"]
 	if p := s.pods[s.podName(ordinal)]; p != nil {
@@ -150,8 +149,8 @@ func (f *fleet) byHand(cluster string, ordinal int) {
 	}
 }
 
-// A set that somebody else applied, with a partition that nobody owns, is held and taken over before its template
-// changes.
+// A StatefulSet that another tool applied has no owner for its partition. The run adopts and pins the partition before it changes the
+// template.
 func TestSetOfOtherHandsIsTakenOver(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -167,8 +166,8 @@ func TestSetOfOtherHandsIsTakenOver(t *testing.T) {
 	})
 }
 
-// Somebody lowers a partition in another region: its replicas are about to go down one after the other, so the run
-// takes nothing else down before they are back.
+// A partition is lowered manually in another region, whose replicas then restart in turn. The run takes nothing else down until they are
+// back.
 func TestPartitionLoweredByHandElsewhere(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
@@ -198,7 +197,7 @@ func TestPartitionLoweredByHandElsewhere(t *testing.T) {
 	}
 }
 
-// A budget that is too generous does not cost the quorum: if one member is down, no other is taken down.
+// Even if maxUnavailable allows it, no member is taken down when that would lose quorum.
 func TestPromiseBeforeBudget(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -221,7 +220,7 @@ func TestPromiseBeforeBudget(t *testing.T) {
 	})
 }
 
-// A watch that another cluster answers delays a run, but only until the next fresh look.
+// A watch that is served by the wrong cluster delays a run only until its next direct read.
 func TestAWatchThatIsMistaken(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -236,7 +235,7 @@ func TestAWatchThatIsMistaken(t *testing.T) {
 		if err := c.execute(); err != nil {
 			t.Fatal(account(err))
 		}
-		// a fresh look a minute for each of three replicas, and one for the rest
+		// Allow one minute until the direct read for each of three replicas, and one for the other steps.
 		if late := time.Since(began) - took; late > 4*time.Minute {
 			t.Errorf("the run took %s longer than usual", late)
 		}

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The pictures of an update show every replica down and up again at the new template, one at a
-// time; the exposure follows; and they come no more often than once a second.
+// The health events of an update show each replica going down and returning with the new template, one at a time. The fault tolerance
+// changes accordingly, and there is at most one event per second.
 func TestHealthIsTold(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

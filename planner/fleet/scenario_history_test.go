@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// onRecord is what a cluster has on record of a run; nothing if it knows no run with that ID.
+// onRecord returns a cluster's record of a run, or the zero value if it has none.
 func (f *fleet) onRecord(cluster, id string) regions.RunRecord {
 	f.t.Helper()
 	f.mu.Lock()
@@ -29,7 +29,7 @@ func (f *fleet) onRecord(cluster, id string) regions.RunRecord {
 	return runs[i]
 }
 
-// began is the place of a step among those that began; -1 if it did not.
+// began returns the position of a step in start order, or -1 if it did not start.
 func (c *command) began(step string) int {
 	var begun []string
 	for _, e := range c.events {
@@ -40,7 +40,7 @@ func (c *command) began(step string) int {
 	return slices.Index(begun, step)
 }
 
-// lastIntended is the last disruptive step for which the journal has an intent; that comes before each write.
+// lastIntended returns the last disruptive step whose intent is in the journal. The intent precedes each write.
 func (c *command) lastIntended() string {
 	last := ""
 	for _, e := range c.entries {
@@ -51,8 +51,8 @@ func (c *command) lastIntended() string {
 	return last
 }
 
-// A run may die at any write. Every cluster alone can then tell that the run began, and that it came at least as far as
-// the last step that took a replica down.
+// After a crash at any write, each cluster's state alone shows that the run started, and that it reached at least the last step that took
+// a replica down.
 func TestEveryClusterTellsHowFarADeadRunCame(t *testing.T) {
 	t.Parallel()
 	update := kinds()[slices.IndexFunc(kinds(), func(k kind) bool { return k.name == "update" })]
@@ -89,7 +89,7 @@ func TestEveryClusterTellsHowFarADeadRunCame(t *testing.T) {
 	}
 }
 
-// tardy records take longer than a guard takes to look at the clusters.
+// tardy makes updates of the state ConfigMap slower than the guard's read of the clusters.
 type tardy struct{ rollout.Records }
 
 func (r tardy) Update(ctx context.Context, cluster string, change func(*regions.Record) error) error {
@@ -97,7 +97,7 @@ func (r tardy) Update(ctx context.Context, cluster string, change func(*regions.
 	return r.Records.Update(ctx, cluster, change)
 }
 
-// The end of a run is on record, however it ends, unless it was killed.
+// Every outcome is recorded, unless the run crashed.
 func TestTheEndOfARunIsOnRecord(t *testing.T) {
 	t.Parallel()
 	atSecond := func(act func(*command)) func(*command) {
@@ -144,7 +144,7 @@ func TestTheEndOfARunIsOnRecord(t *testing.T) {
 	}
 }
 
-// A cluster that does not record the run does not delay it: that is noted once, and the cluster still gets the end.
+// A failure to record progress does not delay the run. It is reported once per cluster, and the outcome is still recorded.
 func TestARunGoesOnWhereItIsNotRecorded(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// managed makes cert-manager issue the certificates of the replicas, and quorate hand them on.
+// managed makes cert-manager issue the replicas' certificates, and quorate distribute them.
 func managed(w wanted) wanted {
 	w.edit = func(t *regions.Topology) {
 		t.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, HandOn: regions.HandOnEnabled, Issuer: &regions.Issuer{Name: "ours"}}
@@ -21,7 +21,7 @@ func managed(w wanted) wanted {
 	return w
 }
 
-// manages prepares an apply that may change whom the replicas trust.
+// manages prepares an apply that may change the replicas' trust bundle.
 func (f *fleet) manages(w wanted, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -31,7 +31,7 @@ func (f *fleet) manages(w wanted, id string) *command {
 	return f.command(in, planner.Build(in), id)
 }
 
-// renews makes the issuer of a cluster renew its authority, with a new key, and all certificates with it.
+// renews gives each cluster's issuer a CA with a new key, and reissues all its certificates.
 func (f *fleet) renews(clusters ...string) {
 	f.t.Helper()
 	f.do(func() {
@@ -47,8 +47,8 @@ func (f *fleet) renews(clusters ...string) {
 	})
 }
 
-// TestAuthorityRenewsItself: cert-manager gives an authority a new key by itself, in one cluster or in all. Whichever
-// write a run dies at, no replica refuses another one, and the same command ends with the new certificates everywhere.
+// cert-manager gives the CA a new key, in one cluster or in all. Wherever the run crashes, no replica rejects another, and a re-run
+// distributes the new certificates to all clusters.
 func TestAuthorityRenewsItself(t *testing.T) {
 	t.Parallel()
 	dying := []int{0, 3, 8, 21}
@@ -67,8 +67,7 @@ func TestAuthorityRenewsItself(t *testing.T) {
 	}
 }
 
-// TestAuthorityRenewsItselfTwice: the authority is renewed once more, after the death of a run that handed on the first
-// one's certificates.
+// The CA is renewed again after the run that distributed the first renewal's certificates has crashed.
 func TestAuthorityRenewsItselfTwice(t *testing.T) {
 	t.Parallel()
 	for _, dies := range sampling.Subset(t, 1, []int{14, 27, 31, 34}) {
@@ -87,7 +86,7 @@ func (f *fleet) handsOn(w wanted, renewed []string, dies int, meanwhile ...strin
 		f.t.Fatalf("%s\n%s", account(err), f.tail())
 	}
 	f.renews(renewed...)
-	f.passes(f.t.(*testing.T), 10*time.Minute) // the mounted ones stay as they are
+	f.passes(f.t.(*testing.T), 10*time.Minute) // the mounted certificates do not change
 	killed := f.manages(w, "killed")
 	killed.fault = func(_ string, number int) fault {
 		if number == dies {
@@ -117,19 +116,17 @@ func (f *fleet) handsOn(w wanted, renewed []string, dies int, meanwhile ...strin
 	})
 }
 
-// TestAuthorityRenewsItselfMeanwhile: the authority is renewed just before a run hands certificates on. That run may
-// fail, but no replica refuses another one.
+// The CA is renewed just before a run distributes certificates. The run may fail, but no replica rejects another.
 func TestAuthorityRenewsItselfMeanwhile(t *testing.T) {
 	t.Parallel()
-	var usual time.Duration // until the first certificates are handed on
+	var usual time.Duration // until the first certificates are distributed
 	simulate(t, defaults(), func(f *fleet) { usual = f.renewsBefore(0) })
 	for _, i := range sampling.Subset(t, 1, upTo(12)) {
 		simulate(t, defaults(), func(f *fleet) { f.renewsBefore(usual - time.Duration(i)*8*time.Millisecond) })
 	}
 }
 
-// renewsBefore renews the authorities that long after a run began, and returns when the run began to hand certificates
-// on.
+// renewsBefore renews the CAs that long after a run starts, and returns how long the run took to start distributing certificates.
 func (f *fleet) renewsBefore(moment time.Duration) (handed time.Duration) {
 	f.t.Helper()
 	w := managed(want(imageOne))
@@ -153,6 +150,6 @@ func (f *fleet) renewsBefore(moment time.Duration) (handed time.Duration) {
 			f.renews("east", "west", "north")
 		})
 	}
-	_ = run.execute() // it may wait in vain for replicas to trust the newest authority
+	_ = run.execute() // it may time out waiting for replicas to trust the newest CA
 	return handed
 }

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withSouth wants a fourth region with so many replicas.
+// withSouth adds the region r-south with the given number of replicas.
 func withSouth(w wanted, replicas int) wanted {
 	return w.and(func(t *regions.Topology) {
 		addSouth(t)
@@ -20,7 +20,7 @@ func withSouth(w wanted, replicas int) wanted {
 	})
 }
 
-// hasLeft checks that the database is that of the topology, and that nobody knows the cluster any more.
+// hasLeft checks that the members match the topology, and that neither the lock quorum nor any state ConfigMap lists the cluster.
 func (f *fleet) hasLeft(w wanted, cluster string) {
 	f.t.Helper()
 	f.regrouped(w, -1)
@@ -38,7 +38,7 @@ func (f *fleet) hasLeft(w wanted, cluster string) {
 	}
 }
 
-// bare checks that a cluster has nothing but its namespace and so many kept disks.
+// bare checks that only the namespace and the given number of retained PVCs remain in a cluster.
 func (f *fleet) bare(cluster string, kept int) {
 	f.t.Helper()
 	f.mu.Lock()
@@ -57,17 +57,17 @@ func (f *fleet) bare(cluster string, kept int) {
 	f.withdrawn(cluster)
 }
 
-// givesUp prepares an apply without a region.
+// givesUp prepares an apply with --exclude-region.
 func (f *fleet) givesUp(w wanted, region, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
 	if slices.ContainsFunc(in.Topology.Spec.Regions, func(r regions.Region) bool { return r.Name == region }) {
-		in.Without = []string{region} // the session drops it once the region is forgotten
+		in.Without = []string{region} // the CLI drops the flag once the region is no longer recorded
 	}
 	return f.command(in, planner.Build(in), id)
 }
 
-// southLeaves is an apply that takes the fourth region out.
+// southLeaves is an apply that removes the fourth region.
 func southLeaves(name string, w wanted, replicas int) kind {
 	return kind{name: name, wanted: w, prepared: func(f *fleet) { f.mustApply(withSouth(w, replicas), "install") }, end: func(f *fleet) {
 		f.hasLeft(w, "south")
@@ -75,7 +75,7 @@ func southLeaves(name string, w wanted, replicas int) kind {
 	}}
 }
 
-// southIsLost is the same for a region that is lost for good.
+// southIsLost removes a region that is permanently lost.
 func southIsLost(name string, w wanted, replicas int) kind {
 	k := southLeaves(name, w, replicas).then(func(f *fleet) { f.lose("south", true); time.Sleep(10 * time.Minute) })
 	k.command = func(f *fleet, id string) *command { return f.givesUp(w, "r-south", id) }
@@ -126,7 +126,7 @@ func rareLeavers() []kind {
 	}
 }
 
-// Whatever became of a region, it leaves without anybody being restarted.
+// Whatever state a region is in, its removal restarts no replica.
 func TestRegionsLeave(t *testing.T) {
 	t.Parallel()
 	for _, k := range slices.Concat(usualLeavers(), rareLeavers()) {
@@ -141,7 +141,7 @@ func TestRegionsLeave(t *testing.T) {
 	}
 }
 
-// After a crash before or after any write, the same command takes out what is left of the region.
+// After a crash before or after any write, a re-run finishes the removal.
 func TestCrashWhileARegionLeaves(t *testing.T) {
 	t.Parallel()
 	kinds := usualLeavers()
@@ -152,7 +152,7 @@ func TestCrashWhileARegionLeaves(t *testing.T) {
 		func(f *fleet, k kind) { f.must(k.begins(f, "again")) })
 }
 
-// A region that comes back is a new one, with new disks. Neither its coming nor its going restarts anybody.
+// Neither adding nor removing the region restarts a replica.
 func TestRegionComesBackAsANewOne(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -170,7 +170,7 @@ func TestRegionComesBackAsANewOne(t *testing.T) {
 	})
 }
 
-// The plan that takes a region out does the rest of the file afterwards, without that region.
+// A plan removes the region first, and then applies the other changes to the remaining regions.
 func TestRegionLeavesBeforeAnUpdate(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -182,7 +182,7 @@ func TestRegionLeavesBeforeAnUpdate(t *testing.T) {
 	})
 }
 
-// As long as its members have not left, a cluster can be put back.
+// A removal can be cancelled until the cluster's members have been removed.
 func TestLeavingRegionIsPutBack(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -197,7 +197,7 @@ func TestLeavingRegionIsPutBack(t *testing.T) {
 	})
 }
 
-// Disks that keep their names stay on record in the cluster, so that it does not come back with them.
+// PVCs that keep their names stay recorded in the cluster, so that it cannot be added again with them.
 func TestRegionLeavesItsClaims(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -211,7 +211,7 @@ func TestRegionLeavesItsClaims(t *testing.T) {
 	})
 }
 
-// A cluster that only seems lost stays until somebody gives it up, and so does one that is not the cluster on record.
+// An unreachable cluster is not removed until the user excludes it. Neither is a cluster whose UID differs from the recorded one.
 func TestUnseenRegionDoesNotLeave(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -227,7 +227,7 @@ func TestUnseenRegionDoesNotLeave(t *testing.T) {
 	})
 }
 
-// A saved plan takes out the clusters that it shows and no others, also after a crash.
+// A saved plan removes only the clusters that it lists, even after a crash.
 func TestSavedPlanTakesARegionOut(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

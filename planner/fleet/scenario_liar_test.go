@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Anybody who may write in one namespace may write any number into the Lease, the StatefulSets and the record there,
-// and name any voters. That stops neither this run nor later ones.
+// Anyone with write access to one namespace can forge the epoch and the voters in its Lease, StatefulSets and state ConfigMap. That
+// blocks neither this run nor later ones.
 func TestOneClusterLiesAboutTheLock(t *testing.T) {
 	t.Parallel()
 	for name, lie := range map[string]regions.Term{
@@ -36,8 +36,7 @@ func TestOneClusterLiesAboutTheLock(t *testing.T) {
 	}
 }
 
-// Somebody who keeps the Lease of one cluster for ever keeps no run out, whichever cluster it is. Somebody who keeps
-// most of them does.
+// Holding the Lease of any one cluster indefinitely does not block a run. Holding a majority of the Leases does.
 func TestOneClusterIsNeverUnlocked(t *testing.T) {
 	t.Parallel()
 	for _, squatted := range [][]string{{"east"}, {"north"}, {"west"}, {"east", "west"}} {

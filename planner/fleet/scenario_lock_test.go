@@ -135,7 +135,7 @@ func TestDeadHolderIsWaitedOut(t *testing.T) {
 	})
 }
 
-// Once somebody has taken the Leases of most regions, the run ends before it takes anything else down.
+// Once another holder has a majority of the Leases, the run stops before it takes another replica down.
 func TestLeasesTakenStopTheRun(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -159,7 +159,7 @@ func TestLeasesTakenStopTheRun(t *testing.T) {
 	})
 }
 
-// If somebody takes or removes one Lease, the run takes it back, while those of most regions let it go on.
+// If one Lease is taken over or deleted, the run reacquires it, and continues with the majority in the meantime.
 func TestOneLeaseIsTakenBack(t *testing.T) {
 	t.Parallel()
 	for _, by := range []lease{{}, {holder: "thief", ttl: leaseTTL}} {
@@ -183,7 +183,7 @@ func TestOneLeaseIsTakenBack(t *testing.T) {
 	}
 }
 
-// If a Lease cannot be renewed, the run pauses before it expires, whether the renewal fails or hangs.
+// If the Leases cannot be renewed, the run stops before they expire, whether the renewal fails or hangs.
 func TestLeaseNotRenewedPausesTheRun(t *testing.T) {
 	t.Parallel()
 	for _, hang := range []bool{false, true} {
@@ -220,7 +220,7 @@ func TestLeaseNotRenewedPausesTheRun(t *testing.T) {
 	}
 }
 
-// If one renewal hangs, it is given up in time for the next.
+// A renewal that hangs times out before the next one is due.
 func TestOneRenewalThatHangs(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -242,7 +242,7 @@ func TestOneRenewalThatHangs(t *testing.T) {
 	})
 }
 
-// stuckLeases hang in Renew until the caller gives up.
+// stuckLeases blocks in Renew until the context is done.
 type stuckLeases struct {
 	rollout.Leases
 	stuck func() bool
@@ -256,7 +256,7 @@ func (s *stuckLeases) Renew(ctx context.Context, cluster, holder string) error {
 	return s.Leases.Renew(ctx, cluster, holder)
 }
 
-// A plan that was made before another run changed things does nothing unsafe.
+// Another run changes the clusters between planning and execution.
 func TestStalePlans(t *testing.T) {
 	t.Parallel()
 	more := want(imageOne)

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scenarios runs each of them in a fleet of its own.
+// scenarios runs each scenario as a subtest with its own simulator.
 func scenarios(t *testing.T, all map[string]func(*fleet)) {
 	t.Helper()
 	t.Parallel()
@@ -19,7 +19,7 @@ func scenarios(t *testing.T, all map[string]func(*fleet)) {
 	}
 }
 
-// Members come, go, and come again under the same names with new disks. Nobody else restarts.
+// Members are added, removed and added again under the same names with new volumes. No other replica restarts.
 func TestMembersComeAndGo(t *testing.T) {
 	upAndDown := func(few, many wanted) func(*fleet) {
 		return func(f *fleet) {
@@ -40,7 +40,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	})
 }
 
-// One apply may move members from one cluster to another, or remove some and update the rest.
+// One apply can move members between clusters, or remove some and update the rest.
 func TestMembersGoBesideOtherChanges(t *testing.T) {
 	changes := func(from, to wanted, kept int) func(*fleet) {
 		return func(f *fleet) {
@@ -61,7 +61,7 @@ func TestMembersGoBesideOtherChanges(t *testing.T) {
 	})
 }
 
-// A rollback of a scale-out is a scale-in.
+// The rollback of a scale-up is a scale-down.
 func TestRollbackOfAScaleOut(t *testing.T) {
 	back := func(few, many wanted) func(*fleet) {
 		return func(f *fleet) {
@@ -75,7 +75,7 @@ func TestRollbackOfAScaleOut(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){"etcd": back(threeMembers(), fiveMembers()), "cockroachdb": back(fiveNodes(), sevenNodes())})
 }
 
-// A run that goes on between two removals soaks first, as the killed one would have.
+// A run that resumes between two removals soaks first, as the crashed run would have.
 func TestSoakBetweenRemovals(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -91,7 +91,7 @@ func TestSoakBetweenRemovals(t *testing.T) {
 	})
 }
 
-// Whichever member leads, it has handed over before it is removed, and not to the one that leaves next.
+// The leader transfers leadership before its removal, and not to the member that is removed next.
 func TestLeaderLeaves(t *testing.T) {
 	leads := func(id regions.ReplicaID) func(*fleet) {
 		return func(f *fleet) {
@@ -106,7 +106,6 @@ func TestLeaderLeaves(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){"east": leads(bankIn("east", 1)), "west": leads(bankIn("west", 1))})
 }
 
-// A removal gives up when nothing moves any more, and not because it is slow.
 func TestDecommissionTakesItsTime(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){
 		"takes hours": func(f *fleet) {
@@ -133,7 +132,7 @@ func TestDecommissionTakesItsTime(t *testing.T) {
 	})
 }
 
-// What was interrupted can be taken back. A member that is gone comes back as a new one, and its disk is kept.
+// An interrupted change can be reverted. A removed member returns as a new member, and its previous PVC is retained.
 func TestChangesOfMembersAreTakenBack(t *testing.T) {
 	back := func(from, to wanted, when func(*entry) bool, kept int) func(*fleet) {
 		return func(f *fleet) {
@@ -197,7 +196,7 @@ func TestChangesOfMembersThatAreRefused(t *testing.T) {
 	})
 }
 
-// While a member is half in or half out, no command takes another one down.
+// While a member is partially added or removed, no command takes another one down.
 func TestNobodyRestartsMeanwhile(t *testing.T) {
 	halfway := func(from, to wanted, when func(*entry) bool, image string) func(*fleet) {
 		return func(f *fleet) {
@@ -208,7 +207,7 @@ func TestNobodyRestartsMeanwhile(t *testing.T) {
 			} {
 				f.isRefused(c, "members-moving")
 			}
-			f.must(f.prepare(to.at(image), "update")) // it comes afterwards
+			f.must(f.prepare(to.at(image), "update")) // the update runs after the membership change
 			f.regrouped(to.at(image), -1)
 		}
 	}
@@ -219,7 +218,7 @@ func TestNobodyRestartsMeanwhile(t *testing.T) {
 	})
 }
 
-// Without the rights on volumes, disks keep their names if somebody says so, and no run starts them again.
+// Without permissions on PVs, --keep-pvc-names leaves the PVCs under their names, and no later run starts a replica on them.
 func TestLeaveClaims(t *testing.T) {
 	leaves := func(many, few wanted) func(*fleet) {
 		return func(f *fleet) {
@@ -240,7 +239,7 @@ func TestLeaveClaims(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){"etcd": leaves(fiveMembers(), threeMembers()), "cockroachdb": leaves(sevenNodes(), fiveNodes())})
 }
 
-// Whatever is lost at whichever step, the same command ends the change once it is back.
+// Whatever fails at whichever step, a re-run finishes the change after the recovery.
 func TestMembersChangeAmongLosses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string][2]wanted{
@@ -265,7 +264,7 @@ func TestMembersChangeAmongLosses(t *testing.T) {
 	}
 }
 
-// A run that has lost its answer, or its write, goes on by itself or with the same command.
+// Every second database command loses its request or its response, and the run still succeeds.
 func TestCommandsAboutMembersGetLost(t *testing.T) {
 	flaky := func(from, to wanted, how fault) func(*fleet) {
 		return func(f *fleet) {

@@ -7,8 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// advertise prepares a run with manifests of the user's own, in which the replicas of each cluster advertise names that
-// end like this.
+// advertise prepares an apply of user-provided manifests whose replicas advertise names in the given domain of their cluster.
 func (f *fleet) advertise(w wanted, id string, end func(cluster string) string) *command {
 	f.t.Helper()
 	w.edit = func(t *regions.Topology) { t.Spec.Base = "./base" }
@@ -28,8 +27,7 @@ func (f *fleet) advertise(w wanted, id string, end func(cluster string) string) 
 	return f.command(in, planner.Build(in), id)
 }
 
-// Replicas that do not share a domain yet get new names, one after the other: meanwhile the database knows some by the
-// former name and some by the new one.
+// The replicas are renamed one at a time, so the database temporarily reports a mix of previous and new names.
 func TestNamesChangeInAnUpdate(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

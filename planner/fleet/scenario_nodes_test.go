@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cordonZone keeps new pods away from all nodes of the zone where a replica runs, or lets them come again.
+// cordonZone cordons or uncordons all nodes in a replica's availability zone.
 func (f *fleet) cordonZone(id regions.ReplicaID, on bool) {
 	f.t.Helper()
 	f.do(func() {
@@ -29,8 +29,7 @@ func homeless() regions.ReplicaID {
 	return regions.ReplicaID{Cluster: "east", Pool: "bank", Ordinal: 1}
 }
 
-// An update waits for a node before it takes down a replica that no node could take back, as its plan has said. Once
-// there is a node, it goes on.
+// An update does not take down a replica that could not be rescheduled, and the plan says so. It continues once a node is available.
 func TestAnUpdateWaitsForANode(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -66,7 +65,7 @@ func TestAnUpdateWaitsForANode(t *testing.T) {
 	})
 }
 
-// If no node comes, the run gives up at its deadline, and the replica still serves.
+// The replica keeps serving.
 func TestAnUpdateGivesUpWithoutANode(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -83,12 +82,11 @@ func TestAnUpdateGivesUpWithoutANode(t *testing.T) {
 	})
 }
 
-// Another node of the replica's zone is as good as its own.
 func TestAnUpdateMovesToAnotherNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
 		w := installed(f)
-		id := regions.ReplicaID{Cluster: "east", Pool: "bank"} // of two nodes
+		id := regions.ReplicaID{Cluster: "east", Pool: "bank"} // its zone has two nodes
 		f.do(func() { f.clusters["east"].cordon(f.clusters["east"].pods[id.Pod()].node, true) })
 		two := w
 		two.image = imageTwo
@@ -97,7 +95,7 @@ func TestAnUpdateMovesToAnotherNode(t *testing.T) {
 	})
 }
 
-// If somebody expects nodes, replicas are restarted even if there is none for them yet; a saved plan remembers that.
+// With --expect-nodes, replicas are restarted even if no node fits them yet. A saved plan remembers the flag.
 func TestExpectedNodes(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -112,7 +110,7 @@ func TestExpectedNodes(t *testing.T) {
 		}
 		c := f.command(f.input(want(imageTwo), "update"), plan, "update")
 		c.on = func(e rollout.Event) {
-			if e.Type == rollout.EventStepWait && strings.Contains(e.Message, "Unschedulable") { // now the node is added
+			if e.Type == rollout.EventStepWait && strings.Contains(e.Message, "Unschedulable") { // a node is added now
 				f.clock.Go(func() { f.cordonZone(homeless(), false) })
 			}
 		}
@@ -121,7 +119,7 @@ func TestExpectedNodes(t *testing.T) {
 	})
 }
 
-// No drill ends a replica that could not come back. An evacuation does, since its region may have lost its nodes.
+// No drill terminates a replica that could not be rescheduled. An evacuation does, because its region may have lost its nodes.
 func TestDrillsNeedNodes(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

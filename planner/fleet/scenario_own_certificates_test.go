@@ -26,7 +26,6 @@ func (w wanted) withTLS(tls string) wanted { return w.owning(func(o *own) { o.tl
 
 func (w wanted) ofBase(base string) wanted { return w.owning(func(o *own) { o.base = base }) }
 
-// refusedWith checks the codes of a plan's refusals.
 func (f *fleet) refusedWith(what string, plan *planner.Plan, want ...string) {
 	f.t.Helper()
 	var codes []string
@@ -38,7 +37,7 @@ func (f *fleet) refusedWith(what string, plan *planner.Plan, want ...string) {
 	}
 }
 
-// An etcd from manifests of its own gets certificates once it has spread, and gives them up again, whichever write a run dies after.
+// An adopted etcd enables TLS after its expansion to three regions, and disables it again, wherever the runs crash.
 func TestCertificatesAfterSpreading(t *testing.T) {
 	from := adoptedEtcd(3)
 	to, all := from.spreadTo(1, 1, 1), map[string]func(*fleet){}
@@ -84,7 +83,7 @@ func TestCertificatesOverOwnManifestsAreRefused(t *testing.T) {
 	})
 }
 
-// shows says what the members of others show. {pod} and {cluster} in a name stand for those of each.
+// shows issues the user-provided certificates that members present. {pod} and {cluster} in a name are replaced for each member.
 type shows struct {
 	ca           *certificates.CA
 	f            *fleet
@@ -113,7 +112,7 @@ func (s shows) Own(_ context.Context, id regions.ReplicaID) planner.OwnCertifica
 	return planner.OwnCertificate{Shown: issue(s.client), Peer: issue(s.peer)}
 }
 
-// plans makes a plan with what the replicas show.
+// plans plans an apply with the certificates that the replicas present.
 func (s shows) plans(w wanted) *command {
 	in := s.f.input(w, "spread")
 	in.OwnSecrets.Certificates = map[regions.ReplicaID]planner.OwnCertificate{}
@@ -155,7 +154,7 @@ func TestCertificatesOfOthersAreJudged(t *testing.T) {
 	})
 }
 
-// A new member whose peers could not call it gets no vote, and the same command goes on once its Secret is mended.
+// A new member whose peers would reject its certificate is not promoted. A re-run resumes once its Secret is fixed.
 func TestNewMemberShowsItsCertificates(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

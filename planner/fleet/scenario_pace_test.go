@@ -7,8 +7,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// A soak that began anew between two looks ends when its time is over, and not at the next regular look. So does the
-// gate after it.
+// A soak that restarts between two polls ends when its duration has elapsed, not at the next poll. So does the health check after it.
 func TestWaitsEndWhenTheyAreOver(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -19,7 +18,7 @@ func TestWaitsEndWhenTheyAreOver(t *testing.T) {
 		c.on = func(e rollout.Event) {
 			const (
 				step           = "west/partition/bank-2/soak"
-				soak, interval = 2 * time.Minute, 22 * time.Second // the canary's; that of profile cockroachdb
+				soak, interval = 2 * time.Minute, 22 * time.Second // the canary's soak and CockroachDB's health check interval
 			)
 			switch {
 			case e.Type == rollout.EventStepStart && e.Step == step:

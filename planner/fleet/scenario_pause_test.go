@@ -21,10 +21,10 @@ func (f *fleet) runAndPauseAt(c *command, matches func(rollout.Event) bool) erro
 	c.on = func(e rollout.Event) {
 		if !paused && matches(e) {
 			paused = true
-			f.pauses() // events are delivered under the fleet's lock
+			f.pauses() // events are delivered with the simulator's mutex held
 		}
 		if e.Awaits == rollout.AwaitsResume {
-			c.cancel() // do not simulate the seven days
+			c.cancel() // do not simulate the seven-day wait
 		}
 	}
 	err := c.execute()
@@ -139,7 +139,7 @@ func TestPauseFinishesCurrentMember(t *testing.T) {
 	})
 }
 
-// A run that adds replicas before it removes others would otherwise wait with the lock, and remove them after `quorate resume`.
+// A run that adds replicas before it removes others would otherwise hold the lock while paused, and remove them after `quorate resume`.
 func TestPauseStopsRunWithLaterRemoval(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestPeopleKeepARunWaiting: a paused run takes no replica down until somebody resumes it, even if that takes longer
-// than any wait for a cluster. In a region that needs an approval, it waits for that too.
+// A paused run takes no replica down until it is resumed, even if that takes longer than any timeout. It also waits in a region that
+// requires approval.
 func TestPeopleKeepARunWaiting(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -20,7 +20,7 @@ func TestPeopleKeepARunWaiting(t *testing.T) {
 		two.edit = func(t *regions.Topology) { t.Spec.Rollout.Approve = []string{"r-north"} }
 		c := f.prepare(two, "update")
 		say := func(pause bool) {
-			f.do(func() { // one cluster hears it, as if the others were silent
+			f.do(func() { // only one cluster records it, as if the others were unreachable
 				f.clusters["north"].record.Control.Pause = &regions.Pause{On: pause, By: "somebody", At: f.now()}
 			})
 		}
@@ -58,7 +58,6 @@ func TestPeopleKeepARunWaiting(t *testing.T) {
 	})
 }
 
-// Approving one region approves no other.
 func TestApprovalOfOneRegion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -83,12 +82,12 @@ func TestApprovalOfOneRegion(t *testing.T) {
 	})
 }
 
-// pauses records in one cluster that somebody has paused all runs.
+// pauses records a pause in one cluster's state ConfigMap.
 func (f *fleet) pauses() {
 	f.clusters["north"].record.Control.Pause = &regions.Pause{On: true, By: "somebody", At: f.now()}
 }
 
-// A pause keeps drills and evacuations from taking replicas down, even if it comes after they began.
+// A pause prevents drills and evacuations from taking replicas down, even if it comes after they started.
 func TestPauseStopsDrills(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*fleet, wanted) *command{
@@ -111,7 +110,7 @@ func TestPauseStopsDrills(t *testing.T) {
 	}
 }
 
-// What a drill has taken away comes back whatever is paused, and an evacuated region waits for no approval.
+// A drill restores its replicas even while the deployment is paused, and restoring an evacuated region needs no approval.
 func TestNothingKeepsReplicasAway(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -10,13 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// zoned wants a StatefulSet for each zone of each cluster.
 func zoned(w wanted, replicas map[string]int) wanted {
 	w.perZone, w.replicas = true, replicas
 	return w
 }
 
-// zonedOrder returns the replicas in the order of an update: round the zones, from the last that was added.
+// zonedOrder alternates between the availability zones, starting with the replica that was added last.
 func zonedOrder(t *testing.T, w wanted) []regions.ReplicaID {
 	t.Helper()
 	topology := w.topology(t)
@@ -29,7 +28,7 @@ func zonedOrder(t *testing.T, w wanted) []regions.ReplicaID {
 	return out
 }
 
-// With several StatefulSets in a cluster, one replica of all of them is taken down at a time, round the zones.
+// With several StatefulSets in a cluster, only one replica is down at a time, alternating between the zones.
 func TestPerZoneUpdate(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -50,7 +49,7 @@ func TestPerZoneUpdate(t *testing.T) {
 	})
 }
 
-// Replicas are added round the zones, including the first one of a zone, and none goes down.
+// Replicas are added to the zones in turn, including zones that had none, and no replica restarts.
 func TestPerZoneScaleOut(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -64,7 +63,6 @@ func TestPerZoneScaleOut(t *testing.T) {
 	})
 }
 
-// If a run dies at any of its first replicas, the next one goes on, across the sets of a cluster.
 func TestPerZoneCrash(t *testing.T) {
 	t.Parallel()
 	for _, step := range []string{"west/partition/bank-west-a-1", "west/rest/bank-west-c", "east/partition/bank-east-b-0"} {
@@ -96,7 +94,7 @@ func TestPerZoneCrash(t *testing.T) {
 	}
 }
 
-// A static cluster goes round the zones too; its leader moves on before it is restarted.
+// A static etcd also alternates between the zones, and transfers leadership before the leader restarts.
 func TestPerZoneStatic(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -111,18 +109,18 @@ func TestPerZoneStatic(t *testing.T) {
 	})
 }
 
-// A release gives up every set of its clusters that has replicas, moves no pod, and ends with the next update.
+// A release unpins every non-empty StatefulSet in its clusters, restarts no pod, and lasts until the next update.
 func TestPerZoneRelease(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
-		replicas := map[string]int{"east": 2, "west": 4, "north": 3} // a zone of east has none
+		replicas := map[string]int{"east": 2, "west": 4, "north": 3} // one zone of east has no replica
 		one, two := zoned(want(imageOne), replicas), zoned(want(imageTwo), replicas)
 		f.mustApply(one, "install")
 		for i, takeBack := range []bool{false, true, false} {
 			if err := f.release(one, fmt.Sprintf("release-%d", i), takeBack, "east", "west").execute(); err != nil {
 				t.Fatal(account(err))
 			}
-			time.Sleep(time.Minute) // virtual: the controllers saw it, which the next release asks for
+			time.Sleep(time.Minute) // the next release requires that the controllers have observed this one
 			f.zonesReleased(!takeBack, "east", "west")
 		}
 		if plan := f.prepare(one, "same").plan; !plan.Empty() {
@@ -140,7 +138,7 @@ func TestPerZoneRelease(t *testing.T) {
 	})
 }
 
-// zonesReleased checks that the partition of every set with replicas in these clusters is released, or held.
+// zonesReleased checks that every non-empty StatefulSet in these clusters is released or, if want is false, pinned.
 func (f *fleet) zonesReleased(want bool, clusters ...string) {
 	f.t.Helper()
 	f.mu.Lock()

@@ -18,7 +18,7 @@ func stepAt(plan *planner.Plan, is func(planner.Step) bool) int {
 
 func places(s planner.Step) bool { return s.Payload.Hook == planner.HookPlacement }
 
-// stalledOnTheWay runs the way until it gives up, because no range moves.
+// stalledOnTheWay runs an expansion until it times out because no range moves.
 func stalledOnTheWay(f *fleet, w way) {
 	f.t.Helper()
 	f.must(f.prepare(w.from, "adopted"))
@@ -26,7 +26,7 @@ func stalledOnTheWay(f *fleet, w way) {
 	stopped(f.t.(*testing.T), f.apply(w.to, "stalled"), "1000 ranges")
 }
 
-// Nothing counts on a region, and nobody leaves, while ranges depend on one.
+// While ranges still depend on one region, no plan assumes that a region can fail, and no node is decommissioned.
 func TestPlacement(t *testing.T) {
 	w := wayOf(adoptedNodes(3), 2, 2, 1)
 	scenarios(t, map[string]func(*fleet){
@@ -100,7 +100,7 @@ func TestPlacement(t *testing.T) {
 	})
 }
 
-// The certificates of others have to hold for the old names and the new ones before anything changes.
+// User-provided certificates must be valid for both the previous and the new names before anything changes.
 func TestOwnCertificates(t *testing.T) {
 	simulate(t, defaults(), func(f *fleet) {
 		w := wayOf(adoptedNodes(3), 2, 2, 1)

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// edit changes a set's pod template, as somebody with kubectl would.
+// edit changes a StatefulSet's pod template as `kubectl edit` would.
 func (f *fleet) edit(cluster string, e templateEdit) {
 	s := f.clusters[cluster].sets["bank"]
 	template := deepCopy(s.spec.template).(map[string]any)
@@ -44,9 +44,9 @@ func deepCopy(v any) any {
 	return v
 }
 
-// templateEdit is one way in which people change a pod template.
+// templateEdit is one manual change to a pod template.
 type templateEdit struct {
-	field  string // as the error names it
+	field  string // the path that the error reports
 	change func(container, template map[string]any)
 }
 
@@ -67,8 +67,8 @@ func templateEdits() []templateEdit {
 	}
 }
 
-// Whatever somebody changes in a pod template, and before whichever step: the run stops and names the field, who
-// changed it and when. Only a replica that was already on its way down may start with the change.
+// After any edit of a pod template, before any step, the run fails and reports the field, its manager and the time. Only a replica that
+// was already restarting may start with the change.
 func TestForeignTemplates(t *testing.T) {
 	t.Parallel()
 	edits := templateEdits()
@@ -91,7 +91,7 @@ func TestForeignTemplates(t *testing.T) {
 	}
 }
 
-// updateBesideAnEdit updates everything, and lets somebody edit one cluster's template when step i begins.
+// updateBesideAnEdit runs an update, and edits one cluster's template when step i starts.
 func (f *fleet) updateBesideAnEdit(i int, cluster string, e templateEdit) {
 	f.t.Helper()
 	installed(f)
@@ -109,7 +109,7 @@ func (f *fleet) updateBesideAnEdit(i int, cluster string, e templateEdit) {
 	defer f.mu.Unlock()
 	s := f.clusters[cluster].sets["bank"]
 	if err == nil && reflect.DeepEqual(s.spec.template, c.work.Templates[cluster]["bank"]) {
-		return // the edit came before the overlay, which took its place
+		return // the run applied the overlay after the edit, and overwrote it
 	}
 	started := 0
 	for _, p := range s.sortedPods() {
@@ -132,7 +132,7 @@ func (f *fleet) updateBesideAnEdit(i int, cluster string, e templateEdit) {
 	}
 }
 
-// If somebody takes replicas away during a run, the error names that, and not what the database says about it.
+// The error reports the scale-down, not its effect on database health.
 func TestScaledInDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -149,7 +149,7 @@ func TestScaledInDuringAnUpgrade(t *testing.T) {
 	})
 }
 
-// A cluster that does not answer is reported once, whichever of its requests fails first at each look.
+// An unreachable cluster is reported once, whichever request fails first in each read.
 func TestAnOutageIsToldOnce(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

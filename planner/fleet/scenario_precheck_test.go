@@ -13,7 +13,7 @@ import (
 
 const writeDenied = "write-denied"
 
-// denyRequests installs an admission policy in a cluster, in place of all earlier ones. Each rule is a verb and a resource.
+// denyRequests replaces all admission policies with one in the given cluster. Each rule is a verb and a resource.
 func (f *fleet) denyRequests(cluster string, rules ...string) {
 	f.do(func() {
 		clear(f.deniedRequests)
@@ -24,7 +24,7 @@ func (f *fleet) denyRequests(cluster string, rules ...string) {
 	})
 }
 
-// prechecked prepares a command as the command line does: with dry runs of its destructive writes.
+// prechecked prepares a command as the CLI does, with dry runs of its destructive writes.
 func (f *fleet) prechecked(w wanted, id string, build func(planner.Input) *planner.Plan) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -95,7 +95,7 @@ func TestAdmissionIsCheckedBeforeTheFirstIrreversibleStep(t *testing.T) {
 	})
 }
 
-// --leave-claims finishes a scale-down whose PVCs may not be deleted, whether the policy was there before the run or came later.
+// --keep-pvc-names finishes a scale-down whose PVC deletions are denied, whether the policy was added before or during the run.
 func TestLeaveClaimsUnderAnAdmissionPolicy(t *testing.T) {
 	leavesClaims := func(late bool) func(*fleet) {
 		return func(f *fleet) {
@@ -199,7 +199,7 @@ func TestReplaceWithoutQuorum(t *testing.T) {
 	})
 }
 
-// The PVC of an interrupted replacement is terminating. An apply names that replacement, and no command that discards the volume.
+// The PVC of an interrupted replacement is terminating. An apply suggests finishing the replacement, not discarding the volume.
 func TestApplyAfterAnInterruptedReplacement(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -118,7 +118,7 @@ func TestRemovalApprovalIsNotReused(t *testing.T) {
 	})
 }
 
-// After a kill, a removal resumes without the flag unless the database is still untouched.
+// After a crash, a removal resumes without the flag, unless it had not changed the database yet.
 func TestCrashDuringProtectedRemoval(t *testing.T) {
 	t.Parallel()
 	kinds := []kind{
@@ -163,7 +163,8 @@ func TestPlanSummarisesRemoval(t *testing.T) {
 	})
 }
 
-// A recorded move is one cluster's claim. It removes no member that the database lists, and skips no check.
+// A recorded membership change comes from a single cluster and is untrusted. It removes no member that the database lists, and skips no
+// check.
 func TestForgedMoves(t *testing.T) {
 	forge := func(f *fleet, kind regions.MoveKind, withDisks bool, ids ...regions.ReplicaID) {
 		for _, id := range ids {

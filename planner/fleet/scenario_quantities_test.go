@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withMemory returns the input for a topology whose database container requests this much memory.
 func (f *fleet) withMemory(w wanted, memory string) planner.Input {
 	in := f.input(w, "memory")
 	for _, objects := range in.Desired {
@@ -96,7 +95,7 @@ func TestRejectedWriteGetsAdviceForItsReason(t *testing.T) {
 	}
 }
 
-// checked prepares an apply with the manifest checks that commands enable.
+// checked enables the manifest checks, as the CLI does.
 func checked(f *fleet, w wanted, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// together counts the steps that start many replicas at once.
+// together counts the steps that start several replicas at once.
 func together(p *planner.Plan) int {
 	n := 0
 	for _, s := range p.Steps {
@@ -21,7 +21,7 @@ func together(p *planner.Plan) int {
 	return n
 }
 
-// grows counts the writes by which a command's run changes replicas or partitions.
+// grows returns a counter of the run's writes to replica counts and partitions.
 func (c *command) grows() *int {
 	n := new(int)
 	c.fault = func(op string, _ int) fault {
@@ -33,8 +33,8 @@ func (c *command) grows() *int {
 	return n
 }
 
-// If the replicas that are left say that there is no quorum, the others start together. If one of them cannot be asked,
-// they start one at a time.
+// If the remaining replicas report that quorum is lost, the missing ones start together. If one cannot be queried, they start one at a
+// time.
 func TestMissingReplicasStartTogetherWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	for name, install := range map[string]func(*fleet) wanted{
@@ -53,7 +53,7 @@ func TestMissingReplicasStartTogetherWithoutAQuorum(t *testing.T) {
 						})
 					}
 					c := f.prepare(w, "again")
-					grows, want := c.grows(), 2 // one for each StatefulSet
+					grows, want := c.grows(), 2 // one write per StatefulSet
 					if refused {
 						want = w.replicas["east"] + w.replicas["west"]
 					}
@@ -71,7 +71,7 @@ func TestMissingReplicasStartTogetherWithoutAQuorum(t *testing.T) {
 	}
 }
 
-// If no replica is left, all start together, even if one cluster is slower than the others.
+// They start together even if one cluster is slower than the others.
 func TestWholeDatabaseStartsTogether(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -84,7 +84,7 @@ func TestWholeDatabaseStartsTogether(t *testing.T) {
 				return fine
 			}
 			if writes++; writes == 1 {
-				return changed // the second attempt comes when the others run
+				return changed // the retry comes when the other replicas are already running
 			}
 			return fine
 		}
@@ -96,7 +96,7 @@ func TestWholeDatabaseStartsTogether(t *testing.T) {
 	})
 }
 
-// A plan may be old when it runs: if the database serves again, nothing is started together.
+// If the database has regained quorum since planning, the replicas start one at a time.
 func TestDatabaseThatServesAgainIsAskedOnceMore(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -124,8 +124,7 @@ func TestDatabaseThatServesAgainIsAskedOnceMore(t *testing.T) {
 	})
 }
 
-// Missing replicas come back whatever else happens meanwhile: the run does not wait for copies of data that only they
-// bring.
+// Missing replicas are recreated even if another pod fails meanwhile. The run does not wait for data that only they can replicate.
 func TestRepairDoesNotWaitForWhatItBrings(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -147,8 +146,8 @@ func TestRepairDoesNotWaitForWhatItBrings(t *testing.T) {
 	})
 }
 
-// A Kubernetes cluster that came back empty is filled at once, whether the others still know it or not: until then,
-// data lacks copies.
+// Data is under-replicated until the replicas of an empty Kubernetes cluster return. They are recreated whether or not the other clusters
+// still record it.
 func TestEmptyClusterIsFilled(t *testing.T) {
 	t.Parallel()
 	for _, known := range []bool{true, false} {

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withQuotaVariable sets the quota in the container's environment.
 func withQuotaVariable(w wanted, quota string) wanted {
 	patch := fmt.Sprintf(`{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: bank}, spec: {template: {spec: {containers: [
   {name: db, env: [{name: ETCD_QUOTA_BACKEND_BYTES, value: "%d"}]}]}}}}`, regions.Bytes(quota))

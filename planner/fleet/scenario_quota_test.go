@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withQuota is what is wanted with a limit for the data.
 func withQuota(w wanted, quota string) wanted {
 	w.edit = func(t *regions.Topology) { t.Spec.DataQuota = quota }
 	return w
@@ -17,7 +16,7 @@ func withQuota(w wanted, quota string) wanted {
 
 func quotaOf(quota string) wanted { return withQuota(wantEtcd(etcdOne), quota) }
 
-// holds gives the members that much data, and has a client write. It tells whether that succeeded.
+// holds sets the members' data size, and reports whether a client write succeeds.
 func (f *fleet) holds(size string) (written bool) {
 	f.do(func() {
 		f.etcd().space.data = regions.Bytes(size)
@@ -26,7 +25,7 @@ func (f *fleet) holds(size string) (written bool) {
 	return written
 }
 
-// fullEtcd starts a scenario with a database that takes no writes.
+// fullEtcd installs an etcd that rejects writes with NOSPACE.
 func fullEtcd(f *fleet) {
 	f.mustApply(quotaOf("64Mi"), "install")
 	if f.holds("64Mi") {
@@ -34,7 +33,7 @@ func fullEtcd(f *fleet) {
 	}
 }
 
-// writesAgain checks that all is as wanted, and that the alarm was disarmed once.
+// writesAgain checks that the deployment has converged and accepts writes, and that the alarm was disarmed exactly once.
 func (f *fleet) writesAgain(w wanted) {
 	f.t.Helper()
 	f.settled(w)
@@ -45,13 +44,13 @@ func (f *fleet) writesAgain(w wanted) {
 	})
 }
 
-// quotaKinds are applies that bring a database that is full back to writing.
+// quotaKinds are applies that make a full database writable again.
 func quotaKinds() []kind {
 	raised := quotaOf("128Mi")
 	return []kind{{name: "quota", prepared: fullEtcd, wanted: raised, end: func(f *fleet) { f.writesAgain(raised) }}}
 }
 
-// The alarm does not hold back the update that raises the quota, whether it was raised before the plan or during the run.
+// The alarm does not block the update that raises the quota, whether it fired before planning or during the run.
 func TestQuotaIsRaised(t *testing.T) {
 	t.Parallel()
 	for name, at := range map[string]string{"full before the run": "", "full during the run": "east/partition/bank-0"} {
@@ -77,7 +76,7 @@ func TestQuotaIsRaised(t *testing.T) {
 	}
 }
 
-// A run that ends after the last update leaves no member to restart, and still something to do.
+// The first run is cancelled after the last restart, but before it disarms the alarm.
 func TestQuotaRunEndsBeforeDisarming(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -100,7 +99,6 @@ func TestQuotaRunEndsBeforeDisarming(t *testing.T) {
 	})
 }
 
-// One apply enlarges the volumes and raises the quota.
 func TestQuotaWithLargerVolumes(t *testing.T) {
 	t.Parallel()
 	opts := defaults()
@@ -118,7 +116,7 @@ func TestQuotaWithLargerVolumes(t *testing.T) {
 	})
 }
 
-// Any other trouble holds that update back, and the alarm holds back every other one.
+// Any other problem blocks the quota increase, and the alarm blocks any other update.
 func TestQuotaExcusesNothingElse(t *testing.T) {
 	t.Parallel()
 	north := regions.ReplicaID{Cluster: "north", Pool: "bank"}
@@ -144,7 +142,7 @@ func TestQuotaExcusesNothingElse(t *testing.T) {
 	}
 }
 
-// Whoever has made room by hand gets the alarm disarmed by an apply, before anything else that it has to do.
+// After space is freed manually, an apply disarms the alarm before its other steps.
 func TestRoomMadeByHand(t *testing.T) {
 	t.Parallel()
 	for _, image := range []string{etcdOne, etcdTwo} {
@@ -160,7 +158,7 @@ func TestRoomMadeByHand(t *testing.T) {
 	}
 }
 
-// The step looks for itself: what has happened since the plan was made keeps the alarm raised, or is at least told.
+// A change since planning keeps the alarm active, or is at least reported.
 func TestDisarmingLooksAgain(t *testing.T) {
 	t.Parallel()
 	corrupt := func(s *etcdSpace) { s.alarms = append(s.alarms, "CORRUPT") }
@@ -190,7 +188,6 @@ func TestDisarmingLooksAgain(t *testing.T) {
 	}
 }
 
-// A rollback lowers the quota only while the data still fits.
 func TestRollbackOfAQuota(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -206,7 +203,7 @@ func TestRollbackOfAQuota(t *testing.T) {
 	})
 }
 
-// While a cluster is silent its member keeps the former quota, so the others get the new one and the alarm stays.
+// The member of an unreachable cluster keeps its previous quota. The others get the new one, and the alarm stays active.
 func TestQuotaWhileAClusterIsSilent(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rebuild makes a Kubernetes cluster anew, under the same name. Nothing is in it, and it cannot be told apart from an
-// entirely different one.
+// rebuild replaces a Kubernetes cluster with an empty one of the same name, which is indistinguishable from an unrelated cluster.
 func (f *fleet) rebuild(name, uid string) {
 	f.do(func() {
 		c := f.clusters[name]
@@ -25,7 +24,7 @@ func (f *fleet) rebuild(name, uid string) {
 			p.publish()
 		}
 		for _, s := range c.sets {
-			s.spec.replicas, s.seen.replicas = 0, 0 // its controller makes none any more
+			s.spec.replicas, s.seen.replicas = 0, 0 // so that its controller creates no more pods
 		}
 		clear(c.sets)
 		clear(c.pods)
@@ -40,7 +39,7 @@ func (f *fleet) rebuild(name, uid string) {
 	})
 }
 
-// says prepares a run with which somebody says that clusters were rebuilt.
+// says prepares an apply with --rebuilt.
 func (f *fleet) says(w wanted, id string, rebuilt ...string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -51,7 +50,6 @@ func (f *fleet) says(w wanted, id string, rebuilt ...string) *command {
 	return f.command(in, planner.Build(in), id)
 }
 
-// refusedWith returns the codes for which a plan may not run.
 func refusedWith(c *command) []string {
 	var out []string
 	for _, r := range c.plan.Refusals {
@@ -60,7 +58,7 @@ func refusedWith(c *command) []string {
 	return out
 }
 
-// known checks that every cluster has the UIDs of all others on record.
+// known checks that every state ConfigMap records the current UIDs of all clusters.
 func (f *fleet) known() {
 	f.t.Helper()
 	f.mu.Lock()
@@ -76,8 +74,7 @@ func (f *fleet) known() {
 	}
 }
 
-// A rebuilt cluster is refused until somebody says that it was rebuilt. Then its replicas come back, and nobody has to
-// say it again.
+// A rebuilt cluster is refused until it is confirmed with --rebuilt. Its replicas are then recreated, and later runs need no flag.
 func TestRebuilt(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -93,7 +90,7 @@ func TestRebuilt(t *testing.T) {
 		if again := f.says(w, "once more", "east").plan; !again.Empty() {
 			t.Errorf("re-run: %v, refused with %v", again.Steps, again.Refusals)
 		}
-		f.rebuild("east", "third") // which takes another word
+		f.rebuild("east", "third") // this needs a new confirmation
 		if got := refusedWith(f.prepare(w, "unsaid")); !slices.Equal(got, []string{"wrong-cluster"}) {
 			t.Fatalf("refused with %v", got)
 		}
@@ -103,8 +100,7 @@ func TestRebuilt(t *testing.T) {
 	})
 }
 
-// A run that was killed at any write goes on when the command is given again. The cluster need not be named as rebuilt
-// again once most of the others have that on record.
+// After a crash at any write, a re-run resumes. It needs no --rebuilt once a majority of clusters has recorded the confirmation.
 func TestRebuiltAfterACrash(t *testing.T) {
 	t.Parallel()
 	stride := sampling.Size(t, 30, 2)
@@ -139,8 +135,8 @@ func TestRebuiltAfterACrash(t *testing.T) {
 	}
 }
 
-// A cluster that was silent while another one was replaced has the former UID on record. That refuses nothing, brings
-// nothing back, and is mended by the next run.
+// A cluster that was unreachable while another was rebuilt still records the previous UID. That causes no refusal and no repair, and the
+// next run corrects it.
 func TestRebuiltWhileOthersWereSilent(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -159,8 +155,8 @@ func TestRebuiltWhileOthersWereSilent(t *testing.T) {
 	})
 }
 
-// A rebuilt cluster has forgotten who decides on the lock. If too few clusters remember, somebody has to say that no
-// other run is under way.
+// A rebuilt cluster has lost the lock quorum's voter list. If too few reachable clusters have it, the user must confirm with
+// --exclude-region that no other run is active.
 func TestRebuiltHasForgottenTheLock(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -179,8 +175,7 @@ func TestRebuiltHasForgottenTheLock(t *testing.T) {
 	})
 }
 
-// The region was evacuated before its cluster was rebuilt. The others go on without it, and it comes back when a person
-// says so.
+// The other regions continue without the evacuated one, which returns on a restore with --rebuilt.
 func TestRebuiltAfterAnEvacuation(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -204,8 +199,7 @@ func TestRebuiltAfterAnEvacuation(t *testing.T) {
 	})
 }
 
-// Fewer replicas are wanted by the time that a run goes on which was bringing them back: the missing ones are no longer
-// members.
+// The replica count is reduced before an interrupted recovery resumes. The missing replicas are no longer members.
 func TestRebuiltWithFewerReplicas(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -221,7 +215,7 @@ func TestRebuiltWithFewerReplicas(t *testing.T) {
 			t.Fatal("the run was not stopped")
 		}
 		w.replicas = map[string]int{"east": 2, "west": 3, "north": 3}
-		// its data has copies elsewhere by now
+		// Its data has been replicated elsewhere by now.
 		f.do(func() { delete(f.database.members, regions.ReplicaID{Cluster: "east", Pool: "bank", Ordinal: 2}) })
 		f.mustApply(w, "fewer")
 		f.settled(w)
@@ -231,7 +225,7 @@ func TestRebuiltWithFewerReplicas(t *testing.T) {
 	})
 }
 
-// A deployment can be taken out of its clusters although one of them was rebuilt. Nothing has to be brought back first.
+// A destroy does not require the rebuilt cluster to be recovered first.
 func TestDestroyRebuilt(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -249,7 +243,7 @@ func TestDestroyRebuilt(t *testing.T) {
 	})
 }
 
-// Members with a fixed list would vote again under their former identity.
+// Static members would vote again under their previous identity, but without their data.
 func TestRebuiltMembersStayRefused(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -261,7 +255,6 @@ func TestRebuiltMembersStayRefused(t *testing.T) {
 	})
 }
 
-// A saved plan that brings a rebuilt cluster back can be rehearsed.
 func TestRehearsalOfARebuiltCluster(t *testing.T) {
 	t.Parallel()
 	w := want(imageOne)

@@ -23,7 +23,7 @@ func (f *fleet) markCorrupt(ids ...regions.ReplicaID) {
 	})
 }
 
-// corruption returns what `quorate status` reports.
+// corruption returns the corruption that `quorate status` reports.
 func (f *fleet) corruption(w wanted) *planner.Corruption {
 	in := f.input(w, "status")
 	f.do(func() { in.Observed = f.askMembers(in) })
@@ -152,7 +152,7 @@ func TestCorruptAlarmWithoutIntactQuorum(t *testing.T) {
 	})
 }
 
-// An alarm that is raised for another member after planning is neither disarmed, nor is a member added that could copy its data.
+// If another member raises an alarm after planning, the run neither disarms it nor adds a member that could copy the corrupt data.
 func TestCorruptAlarmAfterPlanning(t *testing.T) {
 	id, other := bankIn("east", 0), bankIn("west", 1)
 	stops := func(fault func(*fleet)) func(*fleet) {
@@ -174,7 +174,7 @@ func TestCorruptAlarmAfterPlanning(t *testing.T) {
 	})
 }
 
-// etcd 3.4 lists its members without a quorum, so that list must not count as one.
+// etcd 3.4 lists its members even without quorum.
 func TestLocalMemberListIsNoQuorum(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

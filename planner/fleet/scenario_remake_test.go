@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Disks grow where they can, and the others once their cluster is back.
+// PVCs are expanded in the available clusters, and in the other cluster once it is back.
 func TestDisksGrowWithoutARegion(t *testing.T) {
 	t.Parallel()
 	w, large := fiveNodes(), fiveNodes().sized("2Gi")
@@ -48,7 +48,7 @@ func TestDisksGrowWithoutARegion(t *testing.T) {
 	})
 }
 
-// A rollback puts the image back, and leaves volumes and their templates as large as they are.
+// A rollback reverts the image, but not the size of the PVCs or of their templates.
 func TestRollbackLeavesDisksAlone(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes()
@@ -71,7 +71,7 @@ func TestRollbackLeavesDisksAlone(t *testing.T) {
 	}
 }
 
-// A pod ends while its StatefulSet is missing. It comes back with its own disk, whether the run lives or the next one has to see to it.
+// The pod returns with its own volume, whether the same run or a re-run recreates the StatefulSet.
 func TestAPodEndsWhileItsSetIsMissing(t *testing.T) {
 	t.Parallel()
 	for name, w := range map[string]wanted{"cockroachdb": fiveNodes(), "static": inFive(etcdOne), "dynamic": fiveMembers()} {
@@ -114,7 +114,7 @@ func (f *fleet) podsEndWithoutSet(w wanted, ordinals []int, killed bool) {
 	assert.Equal(f.t, len(f.claimsWhere(hasGrown)), 5)
 }
 
-// The next command begins while the StatefulSet that a killed run has deleted is still there, as after a kill on the same machine.
+// The re-run starts while the StatefulSet that the crashed run deleted still exists, as after a crash on the same machine.
 func TestARunIsKilledWhileItsSetEnds(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes()
@@ -133,7 +133,7 @@ func TestARunIsKilledWhileItsSetEnds(t *testing.T) {
 	}
 }
 
-// A saved plan is run, killed while a StatefulSet is gone, and run again.
+// The run crashes while a StatefulSet is deleted.
 func TestASavedGrowthGoesOn(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes()
@@ -164,7 +164,7 @@ func TestASavedGrowthGoesOn(t *testing.T) {
 	}
 }
 
-// A rehearsal of a saved plan begins with the volumes that the plan found, and restarts replicas only if the plan may.
+// The rehearsal starts with the volumes that the plan observed, and restarts replicas only if the plan allows it.
 func TestAGrowthIsRehearsed(t *testing.T) {
 	w := fiveNodes()
 	onDisks(t, whileMounted, w, func(f *fleet) {
@@ -183,7 +183,8 @@ func TestAGrowthIsRehearsed(t *testing.T) {
 	})
 }
 
-// --new-disks restarts nobody; then one replica after the other gets a disk that fits, and the former one is kept.
+// --new-volumes-only restarts no replica. `replace --all` then gives each replica a matching volume in turn, and retains the previous
+// one.
 func TestDisksOfAnotherClassOrSmaller(t *testing.T) {
 	t.Parallel()
 	for name, w := range everyDatabase() {
@@ -214,7 +215,6 @@ func (f *fleet) movesTo(to wanted, replaceable bool) {
 	assert.Check(f.t, f.moveAll(to, "again").plan.Empty())
 }
 
-// replacedOnce checks that one disk is kept of every replica.
 func (f *fleet) replacedOnce() {
 	f.t.Helper()
 	f.mu.Lock()
@@ -231,7 +231,7 @@ func (f *fleet) replacedOnce() {
 	}
 }
 
-// A replica that is down loses its disk without a wait, but not while nobody has seen the data of the one before it whole.
+// The volume of a replica that is down is replaced without waiting, unless the previous replacement has not been verified yet.
 func TestReplaceAllAndAReplicaThatIsDown(t *testing.T) {
 	t.Parallel()
 	w, fast := fiveNodes(), fiveNodes().onClass("fast")
@@ -250,7 +250,7 @@ func TestReplaceAllAndAReplicaThatIsDown(t *testing.T) {
 			f.killedWhen(f.moveAll(fast, "killed"), func() bool {
 				return slices.ContainsFunc(f.clusters["west"].record.Moves, func(m regions.Move) bool { return m.Ended })
 			})
-			steps := f.moveAll(fast, "look").plan.Steps // the soak after the first one is still owed
+			steps := f.moveAll(fast, "look").plan.Steps // the soak after the first replica is still pending
 			assert.Check(f.t, steps[1].Kind == planner.KindSoak && steps[1].Payload.Duration == "2m0s", "%v", steps[:2])
 			f.hang("east/bank-0")
 			f.isRefused(f.moveAll(fast, "again"), "replicas-down")
@@ -258,7 +258,7 @@ func TestReplaceAllAndAReplicaThatIsDown(t *testing.T) {
 	})
 }
 
-// The answer to a deletion that was refused comes from a cluster that then falls silent: nobody knows whether the StatefulSet is there.
+// A cluster rejects the deletion of a StatefulSet and then becomes unreachable, so the run cannot tell whether it still exists.
 func TestNoPodEndsWhileItsSetMayStand(t *testing.T) {
 	w := fiveNodes()
 	onDisks(t, whileDetached, w, func(f *fleet) {
@@ -276,7 +276,7 @@ func TestNoPodEndsWhileItsSetMayStand(t *testing.T) {
 	})
 }
 
-// Where the class lets nothing grow, new disks are the way to larger ones, and an apply in between is not refused.
+// If the StorageClass does not allow expansion, replacing the volumes makes them larger. An apply in between is not refused.
 func TestLargerDisksOfARigidClass(t *testing.T) {
 	w := threeMembers()
 	onDisks(t, whileMounted, w, func(f *fleet) {
@@ -290,7 +290,7 @@ func TestLargerDisksOfARigidClass(t *testing.T) {
 	})
 }
 
-// A release ends when the StatefulSet is made anew, as it does with an update.
+// Recreating a StatefulSet ends its release, as an update does.
 func TestDisksOfReleasedSetsGrow(t *testing.T) {
 	w := want(imageOne)
 	onDisks(t, whileMounted, w, func(f *fleet) {

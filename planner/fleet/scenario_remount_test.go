@@ -15,7 +15,7 @@ func unmountingDrivers() map[string]growth {
 	return map[string]growth{"at-next-mount": atNextMount, "while-detached": whileDetached}
 }
 
-// The first claim shows that the driver enlarges no mounted volume. The run stops there, and goes on with restarts only if asked to.
+// The first PVC shows that the driver cannot expand mounted volumes. The run fails there, and continues only with --restart-to-expand.
 func TestRestartToGrow(t *testing.T) {
 	t.Parallel()
 	for driver, grows := range unmountingDrivers() {
@@ -38,19 +38,18 @@ func TestRestartToGrow(t *testing.T) {
 	}
 }
 
-// restartedOnce checks that each of these pods was taken down once.
 func (f *fleet) restartedOnce(before map[regions.ReplicaID]string) {
 	f.t.Helper()
 	now := f.uids()
 	for id, uid := range before {
 		assert.Check(f.t, now[id] != uid, "%s was not restarted", id)
 	}
-	if f.database.initialised { // only then does the model count
+	if f.database.initialised { // the simulator counts restarts only after initialisation
 		assert.Check(f.t, len(f.tookDown()) == len(before), "%v\n%s", f.tookDown(), f.tail())
 	}
 }
 
-// With an update in the same run, or one that was cut off, all ends well too.
+// The update is part of the same run, or was interrupted earlier.
 func TestRestartToGrowWithAnUpdate(t *testing.T) {
 	t.Parallel()
 	w, both := fiveNodes(), fiveNodes().at(imageTwo).sized("2Gi")
@@ -69,7 +68,7 @@ func TestRestartToGrowWithAnUpdate(t *testing.T) {
 	}
 }
 
-// A replica that is down for want of room is the first to be restarted: the others could not go while it is down.
+// A replica that is down because its volume is full restarts first, since no other replica may restart while it is down.
 func TestRestartToGrowAFullDisk(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes()
@@ -94,7 +93,7 @@ func TestRestartToGrowAFullDisk(t *testing.T) {
 	}
 }
 
-// A run dies after it has deleted the StatefulSet and a pod, and the next one makes both before the volume was detached.
+// A run crashes after deleting the StatefulSet and a pod. The re-run recreates both before the volume has been detached.
 func TestRestartToGrowGoesOnAtOnce(t *testing.T) {
 	w := fiveNodes().sized("2Gi")
 	onDisks(t, whileDetached, fiveNodes(), func(f *fleet) {
@@ -108,7 +107,7 @@ func TestRestartToGrowGoesOnAtOnce(t *testing.T) {
 	})
 }
 
-// While a replica is down for another reason, nobody else is restarted.
+// While a replica is down for another reason, no other replica is restarted.
 func TestRestartToGrowWaitsForOthers(t *testing.T) {
 	w := fiveNodes()
 	onDisks(t, whileDetached, w, func(f *fleet) {
@@ -121,7 +120,7 @@ func TestRestartToGrowWaitsForOthers(t *testing.T) {
 	})
 }
 
-// The volume does not grow even without its pod. The StatefulSet and the pod come back, and nobody else is touched.
+// The expansion fails even without the pod. The StatefulSet and the pod are recreated, and no other replica is affected.
 func TestASetComesBackIfItsVolumeDoesNotGrow(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes().withDefaultTimeout()

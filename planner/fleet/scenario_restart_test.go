@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// If somebody deletes every StatefulSet, or scales all of them to zero, an apply brings the database back. No replica
-// could serve before the others run, so they start together.
+// If every StatefulSet is deleted or scaled to zero, an apply restores the database. No replica can serve without the others, so they
+// start together.
 func TestWholeDatabaseIsBroughtBack(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(*cluster){
@@ -33,7 +33,7 @@ func TestWholeDatabaseIsBroughtBack(t *testing.T) {
 	}
 }
 
-// deleteSets deletes the StatefulSets of a cluster, with their pods.
+// deleteSets deletes a cluster's StatefulSets and their pods.
 func deleteSets(c *cluster) {
 	for _, s := range c.sets {
 		s.write(func(n *spec) { n.replicas = 0 })
@@ -45,7 +45,6 @@ func deleteSets(c *cluster) {
 	})
 }
 
-// deletes deletes the StatefulSets of some clusters, and waits until nothing of them is left.
 func (f *fleet) deletes(clusters ...string) {
 	f.do(func() {
 		for _, cluster := range clusters {
@@ -67,7 +66,6 @@ func losesAndApplies(f *fleet, w wanted, lose func(*cluster), clusters []string)
 	f.settled(w)
 }
 
-// If a region is away, the others bring the database back without it.
 func TestWholeDatabaseIsBroughtBackWithoutARegion(t *testing.T) {
 	t.Parallel()
 	for name, install := range map[string]func(*fleet) wanted{

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// named is what `quorate restart` takes: nothing, a cluster or a replica.
+// named parses the argument of `quorate restart`: empty, a cluster or a replica.
 func named(t testing.TB, scope string) planner.Restart {
 	t.Helper()
 	if id, err := regions.ParseReplicaID(scope); err == nil {
@@ -22,14 +22,12 @@ func named(t testing.TB, scope string) planner.Restart {
 	return planner.Restart{Cluster: scope}
 }
 
-// restart prepares a run of `quorate restart`.
 func (f *fleet) restart(w wanted, scope, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
 	return f.command(in, planner.BuildRestart(in, named(f.t, scope)), id)
 }
 
-// pods are the UIDs of all pods by the replica, and their revisions.
 func (f *fleet) pods() (uids, revisions map[regions.ReplicaID]string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -42,7 +40,6 @@ func (f *fleet) pods() (uids, revisions map[regions.ReplicaID]string) {
 	return uids, revisions
 }
 
-// unrecorded: no cluster has restarts on record any more.
 func (f *fleet) unrecorded() {
 	f.t.Helper()
 	f.mu.Lock()
@@ -54,7 +51,7 @@ func (f *fleet) unrecorded() {
 	}
 }
 
-// Each replica that was named restarts once, all others stay, and nobody gets another template.
+// Each replica in scope restarts once, the others keep running, and no replica changes its template.
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	for name, install := range map[string]func(*fleet) wanted{
@@ -95,7 +92,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// What is asked of a plan is asked again before a pod is deleted: here it would come back with another revision by then.
+// The plan's checks are repeated before a pod is deleted. Here the pod would return with a different revision.
 func TestRestartOfWhatHasChanged(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -107,7 +104,7 @@ func TestRestartOfWhatHasChanged(t *testing.T) {
 	})
 }
 
-// Restarts that were stopped go on by the same command. Another one is refused meanwhile, unless they are given up.
+// A re-run resumes a stopped restart. A restart with another scope is refused in the meantime, unless it has --abandon-previous.
 func TestStoppedRestarts(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -139,7 +136,7 @@ func TestStoppedRestarts(t *testing.T) {
 				close(second.stop)
 			}
 		}
-		_ = second.execute() // it was stopped
+		_ = second.execute() // fails because it is stopped
 		in, wish := f.input(w, "instead"), named(t, "north/bank-0")
 		wish.Instead = true
 		f.must(f.command(in, planner.BuildRestart(in, wish), "instead"))
@@ -151,7 +148,7 @@ func TestStoppedRestarts(t *testing.T) {
 	})
 }
 
-// A region that does not answer is left alone. The same command restarts its replicas once it does, and no others again.
+// Once the region is reachable, a re-run restarts its replicas and no others.
 func TestRestartWithoutARegion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -172,7 +169,7 @@ func TestRestartWithoutARegion(t *testing.T) {
 	})
 }
 
-// An evacuated region has no replicas to restart, and keeps nothing on record of it.
+// An evacuated region has no replicas to restart, and keeps no record of the restart.
 func TestRestartWhileEvacuated(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -201,7 +198,7 @@ func TestRestartWhileEvacuated(t *testing.T) {
 	})
 }
 
-// Restarts that ended while an evacuated region was silent are none of its business once it is back: the next ones reach it too.
+// A restart that finished while an evacuated region was unreachable does not apply to it after the restore. The next restart includes it.
 func TestRestartAfterAnEvacuation(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -231,7 +228,7 @@ func TestRestartAfterAnEvacuation(t *testing.T) {
 	})
 }
 
-// once: each replica was restarted once, or all as often, where a run was killed after it had put on record that all is done.
+// once checks that all replicas restarted equally often. That is once, unless a run crashed after it had recorded completion.
 func (f *fleet) once(before map[regions.ReplicaID]string) {
 	f.t.Helper()
 	times, order := map[regions.ReplicaID]int{}, f.tookDown()
@@ -247,7 +244,7 @@ func (f *fleet) once(before map[regions.ReplicaID]string) {
 	f.unrecorded()
 }
 
-// hang has replicas stay down until somebody restarts them.
+// hang keeps replicas unready until they are restarted.
 func (f *fleet) hang(replicas ...string) {
 	f.do(func() {
 		for _, replica := range replicas {
@@ -260,8 +257,7 @@ func (f *fleet) hang(replicas ...string) {
 	time.Sleep(time.Minute)
 }
 
-// Replicas that hang are restarted, and the first of all: nothing else brings them back. None waits for another, even if too few are
-// left for a quorum.
+// Only a restart recovers hung replicas, so they go first. None waits for another, even without quorum.
 func TestRestartOfReplicasThatHang(t *testing.T) {
 	t.Parallel()
 	most := []string{"west/bank-0", "west/bank-1", "west/bank-2", "east/bank-0", "east/bank-1", "north/bank-0"}
@@ -287,7 +283,7 @@ func TestRestartOfReplicasThatHang(t *testing.T) {
 	}
 }
 
-// People who name one of two replicas that hang may name the other one next: the first has only been waiting for it.
+// After restarting one of two hung replicas, the user may restart the other, which the first run was only waiting for.
 func TestRestartOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -311,7 +307,7 @@ func TestRestartOneAfterTheOther(t *testing.T) {
 	})
 }
 
-// Where replicas start in their order, one that hangs above another stays as it is until that one is back: nobody would make its pod anew.
+// With OrderedReady, a hung pod is not deleted while a lower ordinal is down, because the controller would not recreate it.
 func TestRestartInOrder(t *testing.T) {
 	t.Parallel()
 	opts := defaults()

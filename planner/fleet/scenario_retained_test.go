@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// killAt runs a command until the first write of a kind has been applied.
+// killAt crashes the run after its first write of kind op, and waits for its Leases to expire.
 func (f *fleet) killAt(c *command, op string) {
 	f.t.Helper()
 	c.fault = crashPoint{op, 1}.at(crashAfter)
@@ -24,7 +24,7 @@ func (f *fleet) killAt(c *command, op string) {
 	time.Sleep(2 * leaseTTL)
 }
 
-// retained returns what `quorate volumes` lists in the clusters of a topology.
+// retained returns the volumes that `quorate volumes` lists in the clusters of a topology.
 func (f *fleet) retained(w wanted) (out []regions.KeptDisk) {
 	for _, state := range planner.States(f.input(w, "volumes").Observed) {
 		out = append(out, regions.AllRetained(state)...)
@@ -61,8 +61,8 @@ func (f *fleet) assertNoVolumes() {
 	assert.Equal(f.t, volumes, 0, f.tail())
 }
 
-// Wherever a replacement or a scale-down is killed, its PV is listed, a plain destroy is refused with the command that finishes the
-// operation, and a destroy with the data deletes the PV.
+// Wherever a replacement or a scale-down crashes, its PV is listed, a plain destroy is refused with the command that finishes the
+// operation, and `destroy --delete-data` deletes the PV.
 func TestRetainedVolumeAfterKill(t *testing.T) {
 	t.Parallel()
 	w, id := fiveNodes(), bankIn("east", 1)
@@ -110,7 +110,7 @@ func TestDestroyWithoutQuorumDuringScaleDown(t *testing.T) {
 	})
 }
 
-// Cancelling a replacement restores the reclaim policy, also if the cancellation is itself killed.
+// Cancelling a replacement restores the reclaim policy, even if the cancellation itself crashes.
 func TestCancelRestoresReclaimPolicy(t *testing.T) {
 	t.Parallel()
 	for _, op := range []string{"", "restore", "unannotate"} {
@@ -170,7 +170,7 @@ func TestCancelWithoutVolumePermissions(t *testing.T) {
 	})
 }
 
-// A PV whose kept PVC was deleted manually is still listed, and `volumes delete` deletes it.
+// A PV whose retained PVC was deleted manually is still listed, and `volumes delete` deletes it.
 func TestVolumeOfDeletedKeptClaim(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -241,7 +241,7 @@ func TestFinalizersFailDeletions(t *testing.T) {
 	}
 }
 
-// A run that is killed during a removal has not started the upgrade of the same plan, and its history says so.
+// A run that crashes during a removal has not started the upgrade in the same plan, and its history shows that.
 func TestHistoryOfKilledRun(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -271,7 +271,7 @@ func TestHistoryOfKilledRun(t *testing.T) {
 	})
 }
 
-// The invariant itself notices a retained PV that neither a PVC nor the state ConfigMap leads to.
+// The invariant detects a retained PV that neither a PVC nor the state ConfigMap refers to.
 func TestInvisibleVolumeIsNoticed(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

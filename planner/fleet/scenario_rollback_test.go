@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// textOf returns a topology as it stands in a file.
 func textOf(t testing.TB, topology *regions.Topology) string {
 	t.Helper()
 	text, err := json.Marshal(topology)
@@ -22,7 +21,6 @@ func textOf(t testing.TB, topology *regions.Topology) string {
 	return string(text)
 }
 
-// rollback prepares what `quorate rollback` runs.
 func (f *fleet) rollback(w wanted, to, id string) *command {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -55,7 +53,6 @@ func refused(plan *planner.Plan, code string) bool {
 	return slices.ContainsFunc(plan.Refusals, func(r planner.Refusal) bool { return r.Code == code })
 }
 
-// A topology on record in the clusters is read as it was written.
 func TestTopologyOnRecord(t *testing.T) {
 	t.Parallel()
 	for _, w := range []wanted{want(imageOne), wantEtcd(etcdOne)} {
@@ -67,8 +64,8 @@ func TestTopologyOnRecord(t *testing.T) {
 	}
 }
 
-// An upgrade does not start. The former version comes back, with the stuck replica first, and the same file does not
-// begin anew.
+// The new version fails to start. The rollback restores the previous one, starting with the stuck replica, and applying the same file
+// again is refused.
 func TestRollbackAfterABadImage(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -100,7 +97,7 @@ func TestRollbackAfterABadImage(t *testing.T) {
 	})
 }
 
-// A rollback waits neither for the next night nor for an approval: it only takes back what was allowed.
+// A rollback only reverts changes that were already allowed.
 func TestRollbackAtAnyTime(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -123,7 +120,7 @@ func TestRollbackAtAnyTime(t *testing.T) {
 	})
 }
 
-// A rollback that is killed goes on towards the same run, from any machine.
+// A crashed rollback resumes towards the same target run, from any machine.
 func TestRollbackGoesOn(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -151,7 +148,6 @@ func TestRollbackGoesOn(t *testing.T) {
 	})
 }
 
-// Replicas that were added are removed again, and the upgrade before them stays.
 func TestRollbackOfAScaleOutKeepsTheUpgrade(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -174,7 +170,7 @@ func TestRollbackOfAScaleOutKeepsTheUpgrade(t *testing.T) {
 	})
 }
 
-// A run takes replicas down only in its windows, and says what it waits for.
+// A run takes replicas down only during its maintenance windows, and reports that it is waiting for one.
 func TestWindowsOfARun(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A certificate rotation CronJob blocks spreading. Once the database is spread, it only causes a warning.
+// A certificate rotation CronJob blocks a multi-region expansion. After the expansion, it only causes a warning.
 func TestCertificateRotatorBlocksSpreading(t *testing.T) {
 	type object = map[string]any
 	rotator := object{"metadata": object{"name": "self-signer"}, "spec": object{"jobTemplate": object{"spec": object{"template": object{

@@ -10,19 +10,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withCertificates says how the members of a wanted etcd know one another.
 func withCertificates(mode, needed string) wanted {
 	w := wantEtcd(etcdOne)
 	w.edit = func(t *regions.Topology) { t.Spec.TLS = regions.TLS{Mode: mode, Certificates: needed} }
 	return w
 }
 
-// moveWrites is the most writes that a move to certificates or back needs, of those that change what the clusters run.
+// moveWrites is the maximum number of workload-changing writes in one stage of a TLS migration.
 const moveWrites = 15
 
-// TestToCertificatesAndBack: a running database gets certificates, requires them, and goes back, one member at a time,
-// whichever write the run dies after. Going there in one step is refused. The model checks at every start that all
-// members find one another.
+// A running database goes from no TLS to optional to required and back, one member at a time, wherever the runs crash. Skipping a stage
+// is refused. At every pod start, the simulator checks that all members can reach each other.
 func TestToCertificatesAndBack(t *testing.T) {
 	t.Parallel()
 	without, either, required := securities()
@@ -32,7 +30,7 @@ func TestToCertificatesAndBack(t *testing.T) {
 			simulate(t, defaults(), func(f *fleet) {
 				f.mustApply(without, "install")
 				for i, w := range []wanted{either, required, either, without} {
-					if i%2 == 0 { // the one beyond it
+					if i%2 == 0 { // skipping the optional stage is refused
 						beyond := []wanted{required, without}[i/2]
 						if refused := f.prepare(beyond, "beyond").plan.Refusals; len(refused) == 0 ||
 							refused[0].Code != "security-changed" {
@@ -49,14 +47,14 @@ func TestToCertificatesAndBack(t *testing.T) {
 	}
 }
 
-// TestTurnsRoundWhileMoving: after a run that died on the way to certificates or back, one with the former file can
-// follow. So can one with the file after the next, unless that is refused because a member would be cut off.
+// After a crash during a TLS migration, the previous topology can be applied. So can the stage after the next, unless it is refused
+// because it would disconnect a member.
 func TestTurnsRoundWhileMoving(t *testing.T) {
 	t.Parallel()
 	without, either, required := securities()
 	for name, way := range map[string]struct {
 		before, next, beyond wanted
-		back, ahead          string // the schemes at which members answer then
+		back, ahead          string // the peer URL schemes after applying before and beyond
 	}{
 		"to optional certificates":      {without, either, required, "http", "https"},
 		"to required certificates":      {either, required, without, "http", "http"},
@@ -82,14 +80,14 @@ func TestTurnsRoundWhileMoving(t *testing.T) {
 	}
 }
 
-// securities are the ways in which the members of an etcd know one another, from none to certificates.
+// securities returns etcd topologies with TLS disabled, optional and required.
 func securities() (without, either, required wanted) {
 	return withCertificates("disabled", ""), withCertificates(regions.TLSBuiltin, regions.CertificatesOptional),
 		withCertificates(regions.TLSBuiltin, "")
 }
 
-// dies applies what is wanted by a run that dies after that many writes that change what the clusters run, and waits
-// until its locks have expired. It returns whether there were as many.
+// dies crashes an apply once it exceeds the given number of workload-changing writes, and waits for its Leases to expire. It reports
+// whether the run crashed.
 func (f *fleet) dies(w wanted, id string, after int) bool {
 	f.t.Helper()
 	c, writes := f.prepare(w, id), 0
@@ -109,7 +107,7 @@ func (f *fleet) dies(w wanted, id string, after int) bool {
 	return c.dead
 }
 
-// findEachOther checks that every member answers the others by this scheme, and that they look for it there.
+// findEachOther checks that every member both listens and is registered with this scheme.
 func (f *fleet) findEachOther(scheme string) {
 	f.t.Helper()
 	for _, id := range f.database.upIDs() {

@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inFive has the members of a static cluster as 2+2+1: north has the one.
+// inFive has 2+2+1 members, with the single one in north.
 func inFive(image string) wanted {
 	w := wantEtcd(image)
 	w.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
 	return w
 }
 
-// lose takes a whole region away: its API server, and the connections between its replicas and the others.
+// lose disconnects or reconnects a region: both its API server and its replicas' connections to the others.
 func (f *fleet) lose(region string, lost bool) {
 	f.do(func() { f.part(region, lost) })
 }
@@ -45,7 +45,7 @@ func (f *fleet) part(region string, lost bool) {
 	}
 }
 
-// returns brings a region back, and the same command does the rest.
+// returns reconnects a region, and checks that an apply then converges.
 func (f *fleet) returns(region string, w wanted) {
 	f.t.Helper()
 	f.lose(region, false)
@@ -54,7 +54,6 @@ func (f *fleet) returns(region string, w wanted) {
 	f.settled(w)
 }
 
-// Replicas are added elsewhere.
 func TestGrowWithoutARegion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -70,7 +69,7 @@ func TestGrowWithoutARegion(t *testing.T) {
 	})
 }
 
-// With two of three regions silent, a run needs somebody who gives them up, and it does not change who decides.
+// With two of three regions unreachable, a run needs --exclude-region, and does not change the voters of the lock.
 func TestGivenUp(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -92,8 +91,8 @@ func TestGivenUp(t *testing.T) {
 	})
 }
 
-// Without the region of one member the others are updated. When it is back, the same command ends the update, and
-// nothing is done twice.
+// While the region with one member is lost, the others are updated. When it recovers, a re-run finishes the update without repeating a
+// step.
 func TestUpdateWithoutARegion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -116,7 +115,7 @@ func TestUpdateWithoutARegion(t *testing.T) {
 	})
 }
 
-// Without a region of two members no other may go down.
+// While a region with two members is lost, no other member may restart.
 func TestNoUpdateWithoutTwo(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -131,7 +130,7 @@ func TestNoUpdateWithoutTwo(t *testing.T) {
 	})
 }
 
-// A run dies with its region, which had one of the Leases. Another machine goes on once the other ones have expired.
+// A run is lost together with its region, which holds one of the Leases. Another machine resumes once the other Leases have expired.
 func TestRunLostWithItsRegion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -152,7 +151,7 @@ func TestRunLostWithItsRegion(t *testing.T) {
 	})
 }
 
-// Two runs reach different regions: one of them has most of the Leases.
+// Two runs reach different regions, and only one gets a majority of the Leases.
 func TestTwoRunsInTwoHalves(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -177,8 +176,8 @@ func TestTwoRunsInTwoHalves(t *testing.T) {
 	})
 }
 
-// If a person has to start the command again, the run waits for the silent region. It says until when it waits, and
-// when the others could go on without that region.
+// If only the user can re-run the command, the run keeps waiting for the unreachable region. It reports its deadline, and whether the
+// other regions could continue without it.
 func TestRunTellsHowItWaits(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -214,7 +213,6 @@ func TestRunTellsHowItWaits(t *testing.T) {
 	})
 }
 
-// addSouth adds a fourth region.
 func addSouth(topology *regions.Topology) {
 	south := topology.Spec.Regions[0]
 	south.Name, south.Clusters = "r-south", slices.Clone(south.Clusters)
@@ -222,7 +220,7 @@ func addSouth(topology *regions.Topology) {
 	topology.Spec.Regions = append(topology.Spec.Regions, south)
 }
 
-// A new region gets a vote in two moves.
+// A new region joins the lock quorum in two phases.
 func TestElectorateFollowsTheTopology(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -241,7 +239,7 @@ func TestElectorateFollowsTheTopology(t *testing.T) {
 	})
 }
 
-// A run that was delayed, and has not noticed, ends as soon as it sees the mark of a later one.
+// A delayed run stops as soon as it observes the epoch of a later run.
 func TestOvertaken(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -259,7 +257,7 @@ func TestOvertaken(t *testing.T) {
 	})
 }
 
-// Each run has a number of its own, and leaves it on the StatefulSets that it may touch.
+// Each run has its own epoch, and writes it to the StatefulSets that it may change.
 func TestRunsAreNumbered(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -274,8 +272,8 @@ func TestRunsAreNumbered(t *testing.T) {
 	})
 }
 
-// A region falls silent while another one is updated. The run does not wait for it as long as for a replica: it ends
-// once a new plan would bring the others further.
+// A region becomes unreachable while another is updated. The run does not wait for the full timeout: it exits once a new plan could make
+// progress in the other regions.
 func TestRunLeavesASilentRegion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

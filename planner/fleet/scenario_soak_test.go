@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// If a replica goes down during a soak, even so briefly that no look at the clusters sees it, the soak starts anew, and
-// the gate is asked again.
+// If a replica goes down during a soak, even too briefly for any read to observe it, the soak restarts and the health check is repeated.
 func TestDisturbedSoakStartsAnew(t *testing.T) {
 	t.Parallel()
 	slow, fleeting := defaults(), defaults()
@@ -46,8 +45,8 @@ func TestDisturbedSoakStartsAnew(t *testing.T) {
 	}
 }
 
-// If a replica goes down between two looks of the gate and is back before the last one, figures that lag do not show
-// it. The gate still begins anew.
+// If a replica restarts between two polls of the health check, the lagging metrics do not show it. The health check must still start
+// over.
 func TestRestartBetweenLooksOfTheGate(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
@@ -66,7 +65,7 @@ func TestRestartBetweenLooksOfTheGate(t *testing.T) {
 					switch {
 					case e.Type == rollout.EventStepStart:
 						f.byHand("east", 2)
-					case e.Type == rollout.EventStepWait && !struck && !f.allUpSince.IsZero(): // nothing is left to wait for but the gate
+					case e.Type == rollout.EventStepWait && !struck && !f.allUpSince.IsZero(): // only the health check remains
 						struck = true
 						f.after(18*time.Second, func() { f.byHand("west", 2) })
 					}

@@ -10,14 +10,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// renamedAt returns a condition: the others look for so many members under their names in the zone. It is asked under the lock.
+// renamedAt returns a condition that holds once n members are registered under names in the DNS zone. Evaluate it with the mutex held.
 func (f *fleet) renamedAt(n int) func() bool {
 	return func() bool {
 		return f.database.roll.count(func(e *entry) bool { return strings.HasSuffix(e.host, f.topology.Spec.DNS.Zone) }) >= n
 	}
 }
 
-// Until the first new member is there, the former topology leads back to the former names.
+// Until the first new member has joined, applying the previous topology restores the previous names.
 func TestSpreadIsTakenBack(t *testing.T) {
 	all := map[string]func(*fleet){}
 	for name, w := range map[string]way{"etcd": wayOf(adoptedEtcd(3), 1, 1, 1), "nodes": wayOf(adoptedNodes(3), 2, 2, 1)} {
@@ -41,7 +41,7 @@ func TestSpreadIsTakenBack(t *testing.T) {
 	scenarios(t, all)
 }
 
-// Only one cluster of three knows the run before the spread, so a rollback has to be told of it. It leads back until a member has joined.
+// Only one of three clusters records the run before the expansion, so the rollback must name it. It works until a new member has joined.
 func TestRollbackWhileSpreading(t *testing.T) {
 	all := map[string]func(*fleet){}
 	for name, w := range map[string]way{"etcd": wayOf(adoptedEtcd(3), 1, 1, 1), "nodes": wayOf(adoptedNodes(3), 2, 2, 1)} {
@@ -65,7 +65,7 @@ func TestRollbackWhileSpreading(t *testing.T) {
 	scenarios(t, all)
 }
 
-// Once other regions have members, the former names would mean other pods there.
+// Once other regions have members, the previous cluster-local names would resolve to different pods there.
 func TestSpreadIsNotTakenBackLater(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.goes(w)
@@ -75,7 +75,7 @@ func TestSpreadIsNotTakenBackLater(t *testing.T) {
 	})
 }
 
-// A member that is down gets its new name before the others are told, and is the same member all the same.
+// A member that is down gets its new name before its peer URL is updated, and keeps its identity.
 func TestSpreadWithAMemberThatIsDown(t *testing.T) {
 	repaired := func(ordered bool) func(*fleet) {
 		return func(f *fleet) {
@@ -96,7 +96,6 @@ func TestSpreadWithAMemberThatIsDown(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){"parallel": repaired(false), "ordered": repaired(true)})
 }
 
-// Nor does a replica that is down get a name that nobody can look up.
 func TestSpreadRepairsWithoutTheZone(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.adopts(w.from)
@@ -109,7 +108,7 @@ func TestSpreadRepairsWithoutTheZone(t *testing.T) {
 	})
 }
 
-// The database tells of its disks by the names that its members have now, and not by those that the plan gives them.
+// The database reports disk usage under its members' current names, not those that the plan gives them.
 func TestRoomIsJudgedByPresentNames(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){"scaled down and renamed": func(f *fleet) {
 		from := adoptedNodes(5)

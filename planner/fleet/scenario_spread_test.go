@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// spreadOut checks the state in which the way ends: every old replica has restarted once and no other has, all are known by their names
-// in the zone, and the disks of those that left are kept.
+// spreadOut checks that exactly the original replicas restarted, once each, that all members use names in the DNS zone, and that the PVCs
+// of removed replicas are retained.
 func (f *fleet) spreadOut(from, to wanted) {
 	f.t.Helper()
 	f.regrouped(to, max(0, from.replicas["east"]-to.replicas["east"]))
@@ -24,7 +24,7 @@ func (f *fleet) spreadOut(from, to wanted) {
 	}
 }
 
-// knownAs checks that the members look for each other under the names of a topology.
+// knownAs checks that the members advertise, and are registered under, the names that the topology specifies.
 func (f *fleet) knownAs(w wanted) {
 	f.t.Helper()
 	topology := w.topology(f.t)
@@ -38,7 +38,7 @@ func (f *fleet) knownAs(w wanted) {
 	})
 }
 
-// way is a database of one cluster, and what it is to become.
+// way is a single-cluster database and its multi-region target.
 type way struct{ from, to wanted }
 
 func wayOf(from wanted, east, west, north int) way {
@@ -57,14 +57,13 @@ func ways() map[string]way {
 	}
 }
 
-// adopts installs the database as it is before its way.
 func (f *fleet) adopts(w wanted) {
 	f.t.Helper()
 	f.do(func() { f.broughtUp = true })
 	f.must(f.prepare(w, "adopted"))
 }
 
-// neverWeaker has a run check after each step that whatever could fail before it still can.
+// neverWeaker makes a run check after each step that the fault tolerance is no lower than before the run.
 func (f *fleet) neverWeaker(c *command) *command {
 	before := c.plan.Promise.AtRest
 	c.on = func(e rollout.Event) {
@@ -81,7 +80,7 @@ func (f *fleet) neverWeaker(c *command) *command {
 	return c
 }
 
-// goes runs a way in one plan. Nobody leaves before the data has all its voters.
+// goes runs an expansion as a single plan, and checks that no node is decommissioned before the replication factor is raised.
 func (f *fleet) goes(w way) {
 	f.t.Helper()
 	f.adopts(w.from)
@@ -107,7 +106,7 @@ func (f *fleet) goes(w way) {
 	}
 }
 
-// both runs a scenario on the smallest way of each database in which replicas join and leave.
+// both runs a scenario on each database's smallest expansion that both adds and removes replicas.
 func both(t *testing.T, scenario func(*fleet, way)) {
 	t.Helper()
 	scenarios(t, map[string]func(*fleet){
@@ -116,7 +115,7 @@ func both(t *testing.T, scenario func(*fleet, way)) {
 	})
 }
 
-// One plan leads from one cluster to three regions.
+// One plan expands a database from one cluster to three regions.
 func TestSpread(t *testing.T) {
 	all := map[string]func(*fleet){}
 	for name, w := range ways() {
@@ -132,7 +131,7 @@ func TestSpreadInOrder(t *testing.T) {
 	})
 }
 
-// The names come in one run, and the regions in another one that restarts nobody.
+// The first run renames the replicas. The second adds the regions and restarts no replica.
 func TestSpreadInTwoRuns(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.adopts(w.from)
@@ -143,7 +142,7 @@ func TestSpreadInTwoRuns(t *testing.T) {
 	})
 }
 
-// Nobody restarts while the pods that run cannot look the zone up.
+// No replica restarts while the running pods cannot resolve names in the DNS zone.
 func TestSpreadWithoutTheZone(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.adopts(w.from)
@@ -157,7 +156,6 @@ func TestSpreadWithoutTheZone(t *testing.T) {
 	})
 }
 
-// failsAt runs a command that has to fail at a step.
 func (f *fleet) failsAt(c *command, step string) {
 	f.t.Helper()
 	err := c.execute()
@@ -166,7 +164,7 @@ func (f *fleet) failsAt(c *command, step string) {
 	}
 }
 
-// A replica that is to leave counts like any other until then.
+// A replica that the plan removes later counts like any other until then.
 func TestSpreadWaitsForThoseThatLeaveLater(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.adopts(w.from)
@@ -186,7 +184,7 @@ func TestSpreadWaitsForThoseThatLeaveLater(t *testing.T) {
 	})
 }
 
-// While a new cluster does not answer, the restarts would be put off. Nobody joins or leaves without them.
+// While a new cluster is unreachable, the restarts would be deferred, and no member may join or leave before them.
 func TestSpreadWithASilentCluster(t *testing.T) {
 	all := map[string]func(*fleet){}
 	for _, name := range []string{"etcd 3 to 1+1+1", "etcd 3 to 3+3+3", "nodes 3 to 3+3+3"} {
@@ -201,7 +199,7 @@ func TestSpreadWithASilentCluster(t *testing.T) {
 	scenarios(t, all)
 }
 
-// Afterwards it is a deployment like any other.
+// After the expansion, the deployment supports all the usual operations.
 func TestAfterTheSpread(t *testing.T) {
 	both(t, func(f *fleet, w way) {
 		f.goes(w)
@@ -226,7 +224,7 @@ func TestAfterTheSpread(t *testing.T) {
 	})
 }
 
-// An etcd that stays in its cluster is updated and restarted, and keeps its members.
+// An etcd that stays in its cluster can be updated and restarted, but its members cannot change.
 func TestAdoptedEtcd(t *testing.T) {
 	keeps := func(w wanted) func(*fleet) {
 		return func(f *fleet) {
@@ -251,7 +249,7 @@ func TestAdoptedEtcd(t *testing.T) {
 	})
 }
 
-// Without new names for those that run, no node can join from another cluster: the plan says so, and so would the database.
+// Unless the existing replicas are renamed, no node can join from another cluster. The plan is refused, and the join would fail anyway.
 func TestNoJoinUnderLocalNames(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

@@ -2,7 +2,7 @@ package fleet
 
 import "testing"
 
-// Pods of a dual-stack cluster have an address of each family, while a Service publishes one of them unless it asks for both.
+// Pods in a dual-stack cluster have an address of each IP family, but a Service publishes only one unless it requests both.
 func TestDualStack(t *testing.T) {
 	t.Parallel()
 	for name, stack := range map[string]stack{"one family published": dualStack, "both published": dualNamed} {

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A static cluster is installed region by region, though its replicas are ready before
-// there is a quorum, and its own ID is put on record.
+// A static etcd is installed region by region, although its replicas are ready before it has quorum. Its cluster ID is recorded.
 func TestStaticInstall(t *testing.T) {
 	t.Parallel()
 	for name, replicas := range map[string]map[string]int{"three": nil, "five": five()} {
@@ -22,7 +21,7 @@ func TestStaticInstall(t *testing.T) {
 	}
 }
 
-// A second database under the same name is noticed before anything is taken down.
+// A second database under the same name is detected before any replica is taken down.
 func TestAnotherDatabase(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -35,7 +34,6 @@ func TestAnotherDatabase(t *testing.T) {
 	})
 }
 
-// A topology that changes who the members are changes nothing in the clusters.
 func TestMembersChange(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -51,8 +49,7 @@ func TestMembersChange(t *testing.T) {
 	})
 }
 
-// A wrong flag before there is a quorum: the replicas are ready, but are replaced nevertheless, since nothing is served
-// yet.
+// The template is corrected before there is quorum. The pods are ready, but are still replaced, because the database is not serving yet.
 func TestStaticInstallCorrected(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -70,8 +67,7 @@ func TestStaticInstallCorrected(t *testing.T) {
 	})
 }
 
-// If a run dies when two of three regions serve, there is a database with data that lacks a member which was never
-// made. That one is started before anything else.
+// If a run crashes when two of three regions are serving, the database has data but lacks a member. The re-run starts that member first.
 func TestStaticInstallCrashesWithAQuorum(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -99,7 +95,7 @@ func TestStaticInstallCrashesWithAQuorum(t *testing.T) {
 	})
 }
 
-// If a region goes away while the update soaks, with all replicas up before, the run waits for it.
+// All replicas were up before the soak. The run waits for the region.
 func TestRegionLostWhileSoaking(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -127,8 +123,7 @@ func TestRegionLostWhileSoaking(t *testing.T) {
 	})
 }
 
-// Members that the others cannot reach stay ready, since readiness needs no quorum. Their region is cut off while the
-// update soaks, and no other replica is taken down.
+// Partitioned members stay ready, because readiness does not require quorum. Even so, no other replica is taken down.
 func TestRegionCutOffWhileSoaking(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {

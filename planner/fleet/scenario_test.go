@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// worlds are the kinds of controller that a rollout meets.
+// worlds returns the StatefulSet controller behaviours that a rollout must handle.
 func worlds() map[string]options {
 	parallel, off, strict, slow := defaults(), defaults(), defaults(), defaults()
 	off.gateOff = true
@@ -22,7 +22,6 @@ func worlds() map[string]options {
 	return map[string]options{"parallel": parallel, "gate-off": off, "1.35.0": strict, "laggard": slow}
 }
 
-// everywhere runs a scenario in each kind of world.
 func everywhere(t *testing.T, scenario func(*fleet)) {
 	t.Helper()
 	for _, name := range sampling.Subset(t, 1, slices.Sorted(maps.Keys(worlds()))) {
@@ -33,7 +32,6 @@ func everywhere(t *testing.T, scenario func(*fleet)) {
 	}
 }
 
-// installed starts a scenario with a database at version one.
 func installed(f *fleet) wanted {
 	w := want(imageOne)
 	f.mustApply(w, "install")
@@ -46,7 +44,7 @@ func TestInstall(t *testing.T) {
 	everywhere(t, func(f *fleet) { installed(f) })
 }
 
-// Regions start in rollout order, each when the replicas of the one before run and have their names.
+// Regions start in rollout order, each once the previous region's replicas are running and have DNS records.
 func TestInstallInRegionOrder(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -82,7 +80,7 @@ func TestUpdate(t *testing.T) {
 	})
 }
 
-// The gate of a profile without hooks is its replicas' readiness.
+// Without a health check in the profile, pod readiness is the only health gate.
 func TestUpdateWithoutGate(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -106,7 +104,7 @@ func TestUpdateWithMinReadySeconds(t *testing.T) {
 	})
 }
 
-// stopped checks that a run stopped with an account that contains every text.
+// stopped checks that a run stopped with a report that contains every text.
 func stopped(t *testing.T, err error, texts ...string) {
 	t.Helper()
 	var s *rollout.Stopped
@@ -154,7 +152,6 @@ func TestCorrectedTopologyRecovers(t *testing.T) {
 	})
 }
 
-// Going back to the former version restarts only the replica that had left it.
 func TestRollbackRestartsOnlyWhatHadLeft(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -168,8 +165,8 @@ func TestRollbackRestartsOnlyWhatHadLeft(t *testing.T) {
 	})
 }
 
-// A set with pod management OrderedReady does not replace a pod that is stuck.
-// Its pods become ready without the database, which such a set needs to start at all.
+// With OrderedReady, the controller does not replace a stuck pod. The pods here become ready without an initialised database, or the
+// StatefulSet could never start.
 func TestOrderedReady(t *testing.T) {
 	t.Parallel()
 	for _, gateOff := range []bool{false, true} {
@@ -179,7 +176,7 @@ func TestOrderedReady(t *testing.T) {
 			noInit := func(p *kustomize.Profile) { p.Hooks.Init, p.Hooks.Gate, p.Hooks.ClusterID = nil, nil, nil }
 			w := func(image string) wanted { w := want(image); w.profile = noInit; return w }
 			f.mustApply(w(imageOne), "install")
-			f.database.initialised = true // from here on the rules apply
+			f.database.initialised = true // the invariants apply from here on
 			f.mustApply(w(imageTwo), "update")
 			_ = f.apply(w(imageBad), "bad")
 			f.mustApply(w(imageThree), "good")
@@ -204,7 +201,7 @@ func (f *fleet) images() []string {
 	return out
 }
 
-// A wrong image before anything was initialised is replaced at once, twice over.
+// Before initialisation, pods with a bad image are replaced immediately, even twice in a row.
 func TestWrongImageAtInstallation(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(f *fleet) {
@@ -215,7 +212,7 @@ func TestWrongImageAtInstallation(t *testing.T) {
 	})
 }
 
-// After a crash in the middle of an initialisation, the record says which run began it, and where.
+// The state ConfigMap records which run started the initialisation and on which replica, in case that run crashes.
 func TestInitialisationIsOnRecord(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {

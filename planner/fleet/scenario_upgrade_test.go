@@ -16,8 +16,7 @@ const (
 	releaseTwo = "cockroachdb/cockroach:v26.2.0"
 )
 
-// TestDataKeepsItsVersion: the data stays at the former version while replicas are updated, and has the new one when
-// the run ends.
+// The cluster version stays at the previous release while replicas are updated, and is the new one when the run finishes.
 func TestDataKeepsItsVersion(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -36,8 +35,8 @@ func TestDataKeepsItsVersion(t *testing.T) {
 	})
 }
 
-// TestUpgradeWaitsToBeFinalized: the former version can be put back for as long as the topology says. After that, the
-// first apply finalizes the upgrade, or the command for it does so earlier.
+// The upgrade can be rolled back until rollout.finalizeAfter has elapsed. The first apply after that finalizes it, or the finalize
+// command does so earlier.
 func TestUpgradeWaitsToBeFinalized(t *testing.T) {
 	t.Parallel()
 	patient := func(image string) wanted {
@@ -48,7 +47,7 @@ func TestUpgradeWaitsToBeFinalized(t *testing.T) {
 	finalize := func(f *fleet) error {
 		in := f.input(patient(releaseTwo), "finalize")
 		for i := range in.Observed {
-			in.Observed[i].Objects = nil // the command compares none
+			in.Observed[i].Objects = nil // the command diffs no objects
 		}
 		plan := planner.BuildFinalize(in)
 		assert.Equal(f.t, plan.Steps[len(plan.Steps)-1].Payload.Version, "26.2")
@@ -80,7 +79,7 @@ func TestUpgradeWaitsToBeFinalized(t *testing.T) {
 	}
 }
 
-// TestVersionKeptByOthersStays: if somebody else keeps the data at its version on purpose, that is for them to release.
+// If the user pinned the cluster version, only the user may unpin it.
 func TestVersionKeptByOthersStays(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -94,8 +93,8 @@ func TestVersionKeptByOthersStays(t *testing.T) {
 	})
 }
 
-// TestFinalizedByHand: if people have set the database not to finalize anything by itself, an apply does not do it, and
-// the command does. The next release has to wait for that.
+// If automatic finalization is disabled in the database, an apply does not finalize, but the finalize command does. The next upgrade is
+// refused until then.
 func TestFinalizedByHand(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -119,7 +118,7 @@ func TestFinalizedByHand(t *testing.T) {
 		assert.Equal(t, planner.Build(in).Refusals[0].Code, "not-finalized")
 
 		in = f.input(want(releaseTwo), "finalize")
-		assert.Assert(t, planner.BuildFinalize(in).Empty()) // nobody knows the version of the data
+		assert.Assert(t, planner.BuildFinalize(in).Empty()) // the cluster version is unknown
 		in.DataVersion = "25.4"
 		assert.NilError(t, f.command(in, planner.BuildFinalize(in), "finalize").execute())
 		assert.Equal(t, f.cockroachDB().dataVersion(), "26.2")
@@ -128,7 +127,7 @@ func TestFinalizedByHand(t *testing.T) {
 	})
 }
 
-// TestFinalizationTakesLong: the run waits longer for it than for a replica, if nothing is in the way.
+// The run waits longer for finalization than for a replica, as long as nothing blocks it.
 func TestFinalizationTakesLong(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -145,13 +144,13 @@ func TestFinalizationTakesLong(t *testing.T) {
 	})
 }
 
-// TestVotersOfANewDatabase: at the end of its installation it has as many as the promises assume.
+// After the installation, the database has as many voters as the survival goal assumes.
 func TestVotersOfANewDatabase(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
 		f.mustApply(want(releaseOne), "install")
 		assert.Equal(t, f.cockroachDB().voters, 5)
-		f.do(func() { f.cockroachDB().voters = 3 }) // as an installation by an earlier quorate left it
+		f.do(func() { f.cockroachDB().voters = 3 }) // as installed by an earlier version of quorate
 		assert.Assert(t, f.prepare(want(releaseOne), "idle").plan.Empty())
 		f.mustApply(want(releaseTwo), "upgrade")
 		assert.Equal(t, f.cockroachDB().voters, 5)

@@ -7,16 +7,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// service keeps account, from a loss on, of whether the database has a quorum.
+// service measures how long the database has no quorum.
 type service struct {
 	*Fleet
-	known   int              // the count of falls at the last look
-	least   regions.Exposure // what could fail at the worst moment
-	outage  time.Time        // there has been no quorum since; zero: there is one
-	without time.Duration    // how long there was none before that
+	known   int // downChanges at the last update
+	least   regions.Exposure
+	outage  time.Time     // zero while there is a quorum
+	without time.Duration // the total of earlier outages
 }
 
-// serve begins an account, unless the database has no data or no quorum yet.
+// serve does nothing if the database has no data or no quorum yet.
 func (f *Fleet) serve() {
 	if !f.database.initialised || !f.exposure().Available() {
 		return
@@ -24,7 +24,7 @@ func (f *Fleet) serve() {
 	f.service = &service{Fleet: f, known: -1, least: f.exposure()}
 }
 
-// exposure is what could really fail now: clusters that do not answer count as well, and members without a vote do not.
+// exposure includes unreachable clusters, and excludes non-voting members.
 func (f *Fleet) exposure() regions.Exposure {
 	members := regions.MembersNow(f.topology, f.states(), regions.UnaskedStay)
 	members.Layout.Replication = regions.Kinds(f.rules)
@@ -34,14 +34,14 @@ func (f *Fleet) exposure() regions.Exposure {
 			own == nil && slices.ContainsFunc(f.database.roll, func(e *entry) bool { return e.replica == m.ID })
 	})
 	for _, e := range f.database.roll {
-		if e.leaving && f.database.lives(e) { // it votes until its copies have moved
+		if e.leaving && f.database.lives(e) { // it votes until its range replicas have moved
 			delete(members.Down, e.replica)
 		}
 	}
 	return members.Exposure()
 }
 
-// count notes whether there is a quorum, if other replicas are down than at the last count.
+// count re-evaluates the quorum if the set of down replicas has changed.
 func (s *service) count() {
 	if s == nil || s.known == s.falls {
 		return
@@ -62,7 +62,7 @@ func (s *service) count() {
 	}
 }
 
-// withoutQuorum is how long the database had none, from the beginning of the account until now.
+// withoutQuorum returns how long the database has had no quorum since tracking started.
 func (f *Fleet) withoutQuorum() time.Duration {
 	switch {
 	case f.service == nil:
@@ -73,5 +73,4 @@ func (f *Fleet) withoutQuorum() time.Duration {
 	return f.service.without
 }
 
-// outageNow tells whether a loss has cost the quorum.
 func (f *Fleet) outageNow() bool { return f.service != nil && !f.service.outage.IsZero() }

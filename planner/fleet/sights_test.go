@@ -13,16 +13,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// sights are the conditions that runs wait for and saw to be true, each with how long it lasted. They name no run, no
-// pod and no moment, so that those of one run can be compared with those of others that led to the same state. The
-// fleet's lock guards everything.
+// sights are the conditions that runs waited for and observed, with how long each held. They mention no run ID, pod UID or time, so
+// different runs that reach the same state can be compared. The simulator's mutex guards all fields.
 type sights struct {
 	lasted map[string]time.Duration
-	before map[string]string // cluster → the certificates that it had at first
-	pods   map[string]bool   // the lives of the pods that there were at first
+	before map[string]string // by cluster
+	pods   map[string]bool   // by podAndVolumeID
 }
 
-// looks starts noting what runs see.
+// looks starts recording the conditions that runs verify.
 func (f *fleet) looks() *sights {
 	s := &sights{lasted: map[string]time.Duration{}, before: map[string]string{}, pods: map[string]bool{}}
 	f.do(func() {
@@ -37,7 +36,7 @@ func (f *fleet) looks() *sights {
 	return s
 }
 
-// life names a pod and its disk: one that waited for a lost disk may start with another.
+// life includes the volume, because a pod that waited for a lost volume may start with another one.
 func (p *pod) life() string {
 	if disk := p.diskOf(p.id); disk != nil {
 		return p.uid + " " + disk.name
@@ -47,13 +46,13 @@ func (p *pod) life() string {
 
 func (s *sights) saw(lasted time.Duration, format string, args ...any) {
 	if s == nil {
-		return // a dead run asks for the last time
+		return // a late call from a crashed run
 	}
 	what := fmt.Sprintf(format, args...)
 	s.lasted[what] = max(s.lasted[what], lasted)
 }
 
-// unseen returns what these runs did not see, and others did.
+// unseen returns the conditions in baseline that were not verified, or not for long enough.
 func (s *sights) unseen(others map[string]time.Duration) []string {
 	var out []string
 	for _, what := range slices.Sorted(maps.Keys(others)) {
@@ -64,8 +63,8 @@ func (s *sights) unseen(others map[string]time.Duration) []string {
 	return out
 }
 
-// serving names the replicas that serve, what they run, and whether their pods were made since the first look. It runs
-// under the lock.
+// serving lists the serving replicas with their image tags, and marks pods created since recording started. The caller must hold the
+// mutex.
 func (s *sights) serving(f *Fleet) string {
 	var out []string
 	for _, name := range f.names() {
@@ -83,10 +82,10 @@ func (s *sights) serving(f *Fleet) string {
 	return strings.Join(out, ", ")
 }
 
-// anew tells whether a pod was made since the first look. It runs under the lock.
+// anew reports whether a serving pod was created since recording started. The caller must hold the mutex.
 func (s *sights) anew(f *Fleet) bool { return strings.Contains(s.serving(f), " anew") }
 
-// event notes a look at the database, or a soak, that came to its end. It runs under the lock.
+// event records a health check or soak that has finished. The caller must hold the mutex.
 func (f *fleet) event(steps map[string]planner.Step, e rollout.Event) {
 	if f.seen == nil || e.Type != rollout.EventStepDone {
 		return
@@ -97,11 +96,11 @@ func (f *fleet) event(steps map[string]planner.Step, e rollout.Event) {
 		f.seen.saw(lasted, "the database is well with %s", f.seen.serving(f.Fleet))
 	case planner.KindSoak:
 		f.seen.saw(lasted, "all stay ready with %s", f.seen.serving(f.Fleet))
-	default: // these ask what is noted below
+	default: // the port wrappers below record the other checks
 	}
 }
 
-// watching wraps the ports, to note what they answer.
+// watching adds the wrappers that record conditions and take over Leases, if they are enabled.
 func (f *fleet) watching(p rollout.Ports) rollout.Ports {
 	if f.seen != nil {
 		p.Authority, p.Certificates = seenNameServer{p.Authority, f}, seenCertificates{p.Certificates, f}
@@ -112,7 +111,7 @@ func (f *fleet) watching(p rollout.Ports) rollout.Ports {
 	return p
 }
 
-// inherited are Leases of a run that is known to be dead.
+// inherited acquires the Leases of the crashed run without waiting for them to expire.
 type inherited struct {
 	rollout.Leases
 	f *fleet

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// wide is a deployment over that many clusters, with one replica in each.
+// wide returns the planner's input for a deployment with one replica in each of the given number of clusters.
 func wide(t testing.TB, clusters int, image string) planner.Input {
 	t.Helper()
 	var text strings.Builder
@@ -42,7 +42,7 @@ spec:
 	return planner.Input{Topology: topology, Profile: profile, Desired: desired(topology, defaults())}
 }
 
-// rehearse brings a fleet to an image.
+// rehearse installs or upgrades such a deployment to an image.
 func rehearse(t testing.TB, f *Fleet, clusters int, image string) {
 	t.Helper()
 	in := f.Observe(wide(t, clusters, image))
@@ -54,10 +54,9 @@ func rehearse(t testing.TB, f *Fleet, clusters int, image string) {
 	}
 }
 
-// Each step of a run reads all clusters, and that is all that many clusters cost. With four times as many, each with a
-// replica of its own, an installation makes about four times as many objects, and an upgrade at most sixteen times as
-// many; here it is less, since some of the work is the same for any number. If something were worked out for each
-// cluster from all of them, both would be far over their bounds.
+// The only cost of many clusters is that each step reads all of them. With four times as many single-replica clusters, an installation
+// allocates about four times as much, and an upgrade at most sixteen times as much (less here, because some work is constant). Work per
+// cluster that involves all other clusters would far exceed both bounds.
 func TestWorkGrowsWithReplicasTimesClusters(t *testing.T) {
 	const few, many = 6, 24
 	work := func(clusters int, images ...string) float64 {
@@ -71,7 +70,7 @@ func TestWorkGrowsWithReplicasTimesClusters(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		images []string
-		most   float64 // times as many objects
+		most   float64 // of the allocation counts
 	}{
 		{"an installation", []string{imageOne}, 5},
 		{"an installation and an upgrade", []string{imageOne, imageTwo}, 9},
@@ -84,7 +83,7 @@ func TestWorkGrowsWithReplicasTimesClusters(t *testing.T) {
 	}
 }
 
-// BenchmarkWideRehearsal is an upgrade of one replica in each of many clusters.
+// BenchmarkWideRehearsal measures an upgrade of one replica in each of many clusters.
 func BenchmarkWideRehearsal(b *testing.B) {
 	for _, clusters := range []int{3, 30, 100} {
 		b.Run(fmt.Sprint(clusters), func(b *testing.B) {

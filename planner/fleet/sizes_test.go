@@ -14,14 +14,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withVolumes is a world whose StatefulSets have volume templates, and whose drivers grow volumes in one way.
+// withVolumes enables volumeClaimTemplates, and sets how the CSI drivers expand volumes.
 func withVolumes(grows growth) options {
 	opts := defaults()
 	opts.sized, opts.grows = true, grows
 	return opts
 }
 
-// onDisks runs a scenario that begins with an installed database.
+// onDisks installs a database with volumeClaimTemplates, and then runs the scenario. It marks the test as parallel.
 func onDisks(t *testing.T, grows growth, w wanted, scenario func(*fleet)) {
 	t.Helper()
 	t.Parallel()
@@ -31,7 +31,7 @@ func onDisks(t *testing.T, grows growth, w wanted, scenario func(*fleet)) {
 	})
 }
 
-// sized wants volumes of a size; every topology begins with 1Gi.
+// sized overrides the default size of 1Gi.
 func (w wanted) sized(size string) wanted {
 	return w.and(func(t *regions.Topology) { t.Spec.Storage.Size = size })
 }
@@ -50,12 +50,12 @@ func (w wanted) onClass(class string) wanted {
 	return w.and(func(t *regions.Topology) { t.Spec.Storage.ClassName = class })
 }
 
-// unknownDatabase is one of which somebody brings the manifests.
+// unknownDatabase describes a database with user-provided manifests.
 func unknownDatabase() wanted {
 	return wantEtcd(imageOne).with(2, 2, 1).and(func(t *regions.Topology) { t.Spec.Profile, t.Spec.Base = "generic", "k8s" })
 }
 
-// everyDatabase has each kind of database, as small as it may be.
+// everyDatabase returns the smallest topology for each kind of database.
 func everyDatabase() map[string]wanted {
 	return map[string]wanted{
 		"cockroachdb": fiveNodes(), "static-etcd": wantEtcd(etcdOne), "dynamic-etcd": threeMembers(), "generic": unknownDatabase(),
@@ -63,7 +63,7 @@ func everyDatabase() map[string]wanted {
 	}
 }
 
-// flagged prepares an apply with flags, which the clusters are asked with too.
+// flagged sets the flags, reads the clusters again with them, and plans an apply.
 func (f *fleet) flagged(w wanted, id string, flags func(*planner.Input)) (planner.Input, *command) {
 	f.t.Helper()
 	in := f.input(w, id)
@@ -76,14 +76,14 @@ func newDisksFlag(in *planner.Input) { in.NewDisks = true }
 
 func restartToGrowFlag(in *planner.Input) { in.RestartToGrow = true }
 
-// newDisks prepares `quorate apply --new-disks`.
+// newDisks prepares `quorate apply --new-volumes-only`.
 func (f *fleet) newDisks(w wanted, id string) *command {
 	f.t.Helper()
 	_, c := f.flagged(w, id, newDisksFlag)
 	return c
 }
 
-// restartToGrow prepares `quorate apply --restart-to-grow`.
+// restartToGrow prepares `quorate apply --restart-to-expand`.
 func (f *fleet) restartToGrow(w wanted, id string) *command {
 	f.t.Helper()
 	_, c := f.flagged(w, id, restartToGrowFlag)
@@ -98,7 +98,7 @@ func (f *fleet) moveAll(w wanted, id string) *command {
 	return f.command(in, planner.BuildReplaceAll(in), id)
 }
 
-// fails runs a command that has to fail, and returns the step at which it did.
+// fails runs a command that must fail, and returns the failed step.
 func (f *fleet) fails(c *command) planner.Step {
 	f.t.Helper()
 	assert.Assert(f.t, len(c.plan.Refusals) == 0, "%v", c.plan.Refusals)
@@ -112,7 +112,7 @@ func (f *fleet) fails(c *command) planner.Step {
 	return planner.Step{}
 }
 
-// claimsWhere returns the replicas of whose claims something is true, sorted.
+// claimsWhere returns the replicas in sorted order.
 func (f *fleet) claimsWhere(is func(*claim) bool) (out []regions.ReplicaID) {
 	f.look(func() {
 		for _, c := range f.clusters {
@@ -131,7 +131,7 @@ func wasAsked(of *claim) bool { return of.requests > 0 }
 
 func hasGrown(of *claim) bool { return of.requests > 0 && of.capacity == of.size }
 
-// remade returns the StatefulSets that are not the first with their names, each as often as it was made anew.
+// remade lists each StatefulSet once for every time that it was recreated.
 func (f *fleet) remade() (out []string) {
 	f.look(func() {
 		for _, name := range f.names() {
@@ -143,7 +143,6 @@ func (f *fleet) remade() (out []string) {
 	return out
 }
 
-// drivers changes the driver of every cluster.
 func (f *fleet) drivers(change func(*driver)) {
 	f.do(func() {
 		for _, c := range f.clusters {
@@ -152,7 +151,6 @@ func (f *fleet) drivers(change func(*driver)) {
 	})
 }
 
-// samePods checks that these pods are still there.
 func (f *fleet) samePods(before map[regions.ReplicaID]string) {
 	f.t.Helper()
 	now := f.uids()
@@ -163,13 +161,13 @@ func (f *fleet) samePods(before map[regions.ReplicaID]string) {
 	}
 }
 
-// fitted checks the state in which every change of disks ends: all is settled, and volumes and templates are as the topology says.
+// fitted checks the state after a volume change: the deployment has converged, and its PVCs and volumeClaimTemplates match the topology.
 func (f *fleet) fitted(w wanted) {
 	f.t.Helper()
 	topology := w.topology(f.t)
 	if topology.Spec.Base == "" {
 		f.settled(w)
-	} else { // nothing initialises it, and it has no seeds
+	} else { // a generic database is never initialised and has no seeds
 		time.Sleep(5 * time.Second)
 		plan := f.prepare(w, "again").plan
 		assert.Check(f.t, plan.Empty() && len(plan.Refusals) == 0, "%v %v", plan.Steps, plan.Refusals)
@@ -186,17 +184,17 @@ func (f *fleet) fitted(w wanted) {
 	}
 }
 
-// noted tells whether a note of the plan has all these words.
+// noted reports whether one of the plan's notes contains all the words.
 func noted(plan *planner.Plan, words ...string) bool {
 	return slices.ContainsFunc(plan.Notes, func(note string) bool {
 		return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(note, word) })
 	})
 }
 
-// lacksSet is a condition for killedWhen: a run has deleted a StatefulSet, which has not been made again.
+// lacksSet is a condition for runAndCrashWhen: a run has deleted a StatefulSet and not recreated it yet.
 func (f *fleet) lacksSet() bool { return f.withoutSet() != nil }
 
-// withoutSet returns a cluster in which that is so; nil: there is none. It runs under the lock.
+// withoutSet returns nil if there is no such cluster. The caller must hold the mutex.
 func (f *fleet) withoutSet() *cluster {
 	for _, name := range f.names() {
 		if c := f.clusters[name]; len(c.sets) < len(c.installed) {

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Spanning returns a topology with every replica that one of two has: what can be lost while one becomes the other.
+// Spanning returns a topology with every replica of before and after, any of which can fail during the transition.
 func Spanning(before, after *regions.Topology) *regions.Topology {
 	out := *after
 	out.Spec.Regions = slices.Clone(after.Spec.Regions)
@@ -30,7 +30,7 @@ func Spanning(before, after *regions.Topology) *regions.Topology {
 	return &out
 }
 
-// larger returns a cluster with at least as many replicas in each pool as it had.
+// larger returns c with at least its previous replica count in each pool.
 func larger(c, former regions.Cluster) regions.Cluster {
 	c.Replicas, c.Pools = max(c.Replicas, former.Replicas), maps.Clone(c.Pools)
 	for pool, replicas := range c.Pools {

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 )
 
-// Thousands of rehearsals in one process leave nothing behind.
+// One process may run thousands of rehearsals.
 func TestRehearsalsEndTheirGoroutines(t *testing.T) {
 	before := runtime.NumGoroutine()
 	rehearsals := sampling.Size(t, 10, 100)
@@ -22,7 +22,6 @@ func TestRehearsalsEndTheirGoroutines(t *testing.T) {
 	}
 }
 
-// A soak of a day takes as many events as one of a minute.
 func TestLongSoaksAreToldBriefly(t *testing.T) {
 	t.Parallel()
 	events := func(soak string) int {

@@ -2,7 +2,7 @@ package fleet
 
 import "strings"
 
-// stack is which addresses pods have, and which of them their Services publish.
+// stack determines which IP families pods have, and which of them their Services publish.
 type stack int
 
 const (
@@ -19,7 +19,7 @@ func (s stack) addresses(ip string) []string {
 	return []string{ip, "fd00::" + strings.ReplaceAll(ip, ".", ":")}
 }
 
-// published returns those of its addresses with which names are answered.
+// published returns the pod's addresses that get DNS records.
 func (s stack) published(ip string) []string {
 	if s == dualNamed {
 		return s.addresses(ip)

@@ -7,41 +7,40 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// tally counts what may have changed, so that whatever depends on all clusters is worked out again only then.
+// tally counts possible changes, so that values derived from all clusters are recomputed only when necessary.
 type tally struct {
-	changes int // in any cluster, by hand or by a command to the database
-	stirs   int // in a single cluster, added up
-	ballots int // of Leases, or of the clusters that records know
-	falls   int // of which replicas are down
-	moves   int // of pods, disks and nodes, and of who serves
-	down    int // replicas at the last count
+	changes int // manual changes and database commands, which may affect any cluster
+	stirs   int // the sum of all clusters' localChanges
+	ballots int // of Leases, or of the clusters in the state ConfigMaps
+	falls   int // of the set of down replicas
+	moves   int // of pods, volumes, nodes and readiness
+	down    int
 
-	running   int // replicas, at a moment
+	running   int // valid at runningAt
 	runningAt moment
-	quorum    bool // there was one, at a moment
+	quorum    bool // valid at quorumAt
 	quorumAt  moment
-	called    []string // the clusters of a topology, sorted
+	called    []string // the clusters of sortedNamesOf
 	calledIn  *regions.Topology
 }
 
-// moment is the state of the counts at some time: for the whole fleet, and for a part of it.
+// moment is the value of globalChanges and of one narrower counter.
 type moment struct{ all, part int }
 
 func (c *cluster) moment() moment { return moment{c.changes, c.changed} }
 
-// stir counts that something may have changed in a cluster.
 func (c *cluster) stir() {
 	c.changed++
 	c.stirs++
 }
 
-// grip says until when a run certainly has the lock, if the counts stay as they were at a moment.
+// grip records until when a run certainly holds the lock, provided that the counters do not change.
 type grip struct {
 	at    moment
 	until time.Time
 }
 
-// after runs something later that changes this cluster alone.
+// after schedules an action that changes only this cluster.
 func (c *cluster) after(d time.Duration, do func()) {
 	c.clock.After(d, func() {
 		c.mu.Lock()
@@ -51,7 +50,7 @@ func (c *cluster) after(d time.Duration, do func()) {
 	})
 }
 
-// countDown counts who is down, in those clusters where something may have changed.
+// countDown skips clusters that have not changed.
 func (f *Fleet) countDown() {
 	for _, c := range f.clusters {
 		now := c.moment()

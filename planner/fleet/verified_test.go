@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// If a run ends between its last change and the check of the database after it, it leaves a mark. The next plan is that
-// check, and once it is done there is nothing to do.
+// A run that crashes between its last change and the following health check leaves an "unverified" marker. The next plan contains only
+// that check and its soak, and the plan after that is empty.
 func TestUnverified(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
@@ -41,15 +41,15 @@ func TestUnverified(t *testing.T) {
 	})
 }
 
-// If a run ends while a replica that it added is not ready yet, it leaves a mark, even if nothing asks the database and
-// nothing soaks. The next plan waits for that replica, and removes the mark.
+// A run that crashes before a new replica is ready leaves the marker, even without a health check or soak. The next plan waits for that
+// replica and clears the marker.
 func TestUnverifiedWithoutLooks(t *testing.T) {
 	t.Parallel()
 	for _, hooked := range []bool{true, false} {
 		t.Run(fmt.Sprintf("gate-%t", hooked), func(t *testing.T) {
 			t.Parallel()
 			opts := defaults()
-			opts.even = true // no pod is ready before the killed run has ended
+			opts.even = true // no pod becomes ready before the crashed run has returned
 			simulate(t, opts, func(f *fleet) { crashedWhileGrowing(f, hooked) })
 		})
 	}
@@ -72,7 +72,7 @@ func crashedWhileGrowing(f *fleet, hooked bool) {
 	if err := c.execute(); err == nil || !c.dead {
 		f.t.Fatalf("the run was not killed: %v", err)
 	}
-	time.Sleep(100 * time.Millisecond) // virtual: the controller has seen the write, no pod is ready
+	time.Sleep(100 * time.Millisecond) // the controller has observed the write, but no pod is ready
 	next := f.prepare(bigger, "next")
 	waits := func(s planner.Step) bool { return s.Kind == planner.KindWait && len(s.Payload.Targets) == 1 }
 	if !slices.ContainsFunc(next.plan.Steps, waits) {

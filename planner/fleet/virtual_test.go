@@ -15,7 +15,7 @@ import (
 
 var assumed = Assumptions{Start: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Restart: 30 * time.Second}
 
-// course runs commands one after the other on a fleet, and returns all events.
+// course applies the topologies in order, and returns the events of all runs.
 func course(t testing.TB, f *Fleet, commands ...wanted) []string {
 	t.Helper()
 	var told []string
@@ -36,7 +36,7 @@ func course(t testing.TB, f *Fleet, commands ...wanted) []string {
 	return told
 }
 
-// coursesOfCommands are an installation, an upgrade and a scale-out, of a database with a leader and of one without.
+// coursesOfCommands returns sequences of installation, upgrade and scale-up, for databases with and without a leader.
 func coursesOfCommands() map[string][]wanted {
 	bigger := want(imageTwo)
 	bigger.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
@@ -50,7 +50,7 @@ func coursesOfCommands() map[string][]wanted {
 	}
 }
 
-// The same commands take the same course each time, to the event and to the nanosecond.
+// The same commands produce the same events every time, to the nanosecond.
 func TestModelsTakeTheSameCourseEachTime(t *testing.T) {
 	t.Parallel()
 	for name, commands := range coursesOfCommands() {
@@ -75,7 +75,7 @@ func firstDifference(a, b []string) string {
 	return fmt.Sprintf("event %d", min(len(a), len(b)))
 }
 
-// By the machine's clock, with goroutines that really run at once, the same fleet ends the same steps in the same state.
+// With the system clock and concurrent goroutines, the simulator reaches the same final state.
 func TestModelsAgreeWithTheMachinesClock(t *testing.T) {
 	t.Parallel()
 	for name, commands := range coursesOfCommands() {
@@ -94,7 +94,7 @@ func TestModelsAgreeWithTheMachinesClock(t *testing.T) {
 	}
 }
 
-// endState is the state of everything: revisions, images, names.
+// endState lists the StatefulSets, pods and recorded state of all clusters.
 func endState(f *Fleet) string {
 	out := ""
 	for _, name := range f.names() {
@@ -110,7 +110,7 @@ func endState(f *Fleet) string {
 	return out
 }
 
-// BenchmarkRehearsal is an upgrade of nine replicas, with the soaks of production.
+// BenchmarkRehearsal measures an upgrade of nine replicas with realistic soak times.
 func BenchmarkRehearsal(b *testing.B) {
 	for b.Loop() {
 		b.StopTimer()
@@ -121,7 +121,6 @@ func BenchmarkRehearsal(b *testing.B) {
 	}
 }
 
-// A name server starts in time, even if replicas take long.
 func TestNameServersStartWhateverReplicasTake(t *testing.T) {
 	t.Parallel()
 	w := wantInside(imageOne)

@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// volumesPort keeps disks aside, write by write as on a cluster.
+// volumesPort retains volumes with the same sequence of writes as on a real cluster.
 type volumesPort struct{ *run }
 
-// writeVolume is a write of the volume of a disk, if there is one. It must still belong to the disk.
+// writeVolume changes the disk's PV, if it exists. The PV must still belong to the disk's PVC.
 func (p volumesPort) writeVolume(ctx context.Context, cluster, op string, disk regions.GivenUp, change func(*volume) error) error {
 	c := p.clusters[cluster]
 	return p.write(ctx, c, op, func() error {

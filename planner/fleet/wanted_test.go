@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// wanted is what the topology file says.
+// wanted describes the topology file of a test.
 type wanted struct {
-	database string // the profile; empty: cockroachdb
+	database string // the profile name; defaults to cockroachdb
 	image    string
 	replicas map[string]int
 	soak     string
-	perZone  bool // a StatefulSet for each zone
-	own      *own // nil: the manifests are the profile's
+	perZone  bool // one StatefulSet per availability zone
+	own      *own // nil uses the profile's manifests
 	profile  func(*kustomize.Profile)
 	edit     func(*regions.Topology)
 }
@@ -36,7 +36,7 @@ const (
 	imageThree = "cockroachdb/cockroach:v3"
 )
 
-// rolloutOrder is the clusters' order in an update; it is neither the file's nor the alphabet's.
+// rolloutOrder is the update order of the clusters. It deliberately differs from both file order and alphabetical order.
 var rolloutOrder = []string{"west", "east", "north"}
 
 func (w wanted) topology(t testing.TB) *regions.Topology {
@@ -90,7 +90,7 @@ func (w wanted) locality() string {
 
 func (w wanted) votersText() string {
 	if w.database != "" {
-		return "" // every replica votes
+		return "" // every etcd member votes
 	}
 	return ", voters: 5, whileUpdating: zone"
 }
@@ -127,7 +127,7 @@ func wantEtcd(image string) wanted {
 	return wanted{database: "etcd", image: image, soak: "30s", replicas: map[string]int{"east": 1, "west": 1, "north": 1}}
 }
 
-// memberList is the argument that lists all members; nil for a database without one.
+// memberList returns the peer URL flag and, for static membership, --initial-cluster. It returns nil for other databases.
 func memberList(topology *regions.Topology) []any {
 	if topology.Spec.Profile != "etcd" {
 		return nil
@@ -148,7 +148,7 @@ func memberList(topology *regions.Topology) []any {
 	return []any{"--initial-cluster=" + strings.Join(names, ","), "--listen-peer-urls=" + scheme + "://0.0.0.0:2380"}
 }
 
-// podTemplate has what the engine and the planner read of a pod template.
+// podTemplate has only the fields that the engine and the planner read.
 func podTemplate(topology *regions.Topology) map[string]any {
 	container := map[string]any{"name": "db", "image": topology.Spec.Image, "command": memberList(topology)}
 	if quota := topology.Spec.DataQuota; quota != "" {

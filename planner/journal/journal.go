@@ -1,9 +1,8 @@
-// Package journal keeps the record of a run: what was intended before it was done, what had been seen when that was
-// decided, and how it ended.
+// Package journal is the write-ahead log of a run: each step's intent, the resource versions that it was based on, and its outcome. Start
+// reading at Journal.Append and Replay.
 //
-// The record is an append-only file of JSON lines. An intent is on the disk (fsync) before the engine acts on it, so
-// after a crash at any instant the last thing that may have happened is known. Replay leaves out a last line without
-// its newline: a crash has torn it, and it was never acted on.
+// A journal is an append-only file of JSON lines. An intent is fsynced before the engine acts on it, so the last possible action is known
+// after any crash. Replay ignores a final line without a newline: it is a torn write that was never acted on.
 package journal
 
 import (
@@ -20,7 +19,7 @@ import (
 // FormatVersion is the version of a journal entry.
 const FormatVersion = "1.0"
 
-// Event is what an entry says about its step.
+// Event is the type of a journal entry.
 type Event string
 
 // The events of a run.
@@ -30,7 +29,7 @@ const (
 	StepIntended Event = "step-intended" // written before the engine acts
 	StepWrote    Event = "step-wrote"    // one write that a cluster acknowledged
 	StepDone     Event = "step-done"
-	StepSkipped  Event = "step-skipped" // it was done already
+	StepSkipped  Event = "step-skipped" // it was already done
 	StepFailed   Event = "step-failed"
 )
 
@@ -44,9 +43,9 @@ type Entry struct {
 	Step          string    `json:"step,omitempty"`
 	Kind          string    `json:"kind,omitempty"`
 	Detail        string    `json:"detail,omitempty"`
-	// Seen are the resource versions, per cluster and resource, on which the write was decided.
+	// Seen holds the resource versions, per cluster and resource, that the write was based on.
 	Seen map[string]map[string]string `json:"seen,omitempty"`
-	// Cluster, Object and ResourceVersion tell what a write changed.
+	// Cluster, Object and ResourceVersion identify what a write changed.
 	Cluster         string `json:"cluster,omitempty"`
 	Object          string `json:"object,omitempty"`
 	ResourceVersion string `json:"resource_version,omitempty"`
@@ -58,14 +57,14 @@ type File interface {
 	Sync() error
 }
 
-// Journal appends entries to a file. It may be used by several goroutines.
+// Journal appends entries to a file. It is safe for concurrent use.
 type Journal struct {
 	mu     sync.Mutex
 	file   File
 	run    string
 	now    func() time.Time
 	seq    int   // of the last durable entry
-	broken error // the first failure to write, after which it is not known how the file ends
+	broken error // the first failure, after which the file's tail is unknown
 }
 
 // New starts the journal of one run.
@@ -73,9 +72,8 @@ func New(file File, run string, now func() time.Time) *Journal {
 	return &Journal{file: file, run: run, now: now}
 }
 
-// Append writes one entry and makes it durable before it returns. It fills in sequence, time and run. Once a write has
-// failed, the file may end in the middle of a line, so every later Append fails with the same error: nothing may be
-// done that would not be on record.
+// Append fills in the sequence, time and run, writes the entry and fsyncs it. After a failure the file may end in a partial line, so
+// every later call returns the same error, which keeps the engine from acting without a record.
 func (j *Journal) Append(e Entry) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -99,9 +97,8 @@ func (j *Journal) Append(e Entry) error {
 	return nil
 }
 
-// Replay reads the entries of a journal in order, and leaves out what follows the last newline. It fails for a line
-// that is damaged, has an unknown major format version or is not the next in sequence; the error names the line, and
-// the entries before it are returned too.
+// Replay reads a journal's entries in order, ignoring anything after the last newline. If a line is corrupt, out of sequence or of an
+// unknown major format version, it returns the preceding entries and an error that names the line.
 func Replay(r io.Reader) ([]Entry, error) {
 	var out []Entry
 	lines := bufio.NewReader(r)

@@ -13,10 +13,10 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// disk is a file that remembers how much of it is durable.
+// disk tracks how many of its bytes are durable.
 type disk struct {
 	bytes.Buffer
-	durable int // bytes that were there at the last Sync
+	durable int // length at the last Sync
 	room    int // bytes that may still be written; negative: no limit
 	syncErr error
 }
@@ -47,7 +47,6 @@ func clock() func() time.Time {
 	return func() time.Time { now = now.Add(time.Second); return now }
 }
 
-// written is a journal of a few entries.
 func written(t testing.TB) *disk {
 	t.Helper()
 	d := &disk{room: -1}
@@ -87,7 +86,7 @@ func TestAppend(t *testing.T) {
 	}
 }
 
-// TestTorn: a crash may leave any prefix of a journal. Every whole entry in it is read, and nothing else.
+// A crash may leave any prefix of a journal. Exactly its complete entries are read.
 func TestTorn(t *testing.T) {
 	complete := written(t).Bytes()
 	all, err := Replay(bytes.NewReader(complete))
@@ -148,7 +147,6 @@ func TestReadError(t *testing.T) {
 	}
 }
 
-// TestLongEntry: an entry may be of any length.
 func TestLongEntry(t *testing.T) {
 	d := &disk{room: -1}
 	j := New(d, "run", clock())
@@ -162,10 +160,9 @@ func TestLongEntry(t *testing.T) {
 	}
 }
 
-// TestFullDisk: after a write that failed in the middle of a line nothing more is written, even if there is room again.
-// What was there before can still be read.
+// After a partial write nothing more is written, even once space is available. Earlier entries stay readable.
 func TestFullDisk(t *testing.T) {
-	for room := range 400 { // the first lines
+	for room := range 400 { // covers the first few lines
 		d := &disk{room: room}
 		j := New(d, "run-1", clock())
 		var failed error
@@ -188,7 +185,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestSyncFails: an entry that may not be durable does not count as appended.
+// An entry that may not be durable does not count as appended.
 func TestSyncFails(t *testing.T) {
 	d := &disk{room: -1, syncErr: errors.New("input/output error")}
 	j := New(d, "run-1", clock())
@@ -202,7 +199,6 @@ func TestSyncFails(t *testing.T) {
 	}
 }
 
-// TestConcurrent: entries of goroutines do not mix, and each gets a number.
 func TestConcurrent(t *testing.T) {
 	d := &disk{room: -1}
 	j := New(d, "run-1", clock())
@@ -226,8 +222,7 @@ func TestConcurrent(t *testing.T) {
 	}
 }
 
-// FuzzReplay: whatever a journal contains, the entries that are read are in sequence, and the whole lines before a torn
-// tail do not depend on the tail.
+// FuzzReplay checks that replayed entries are always in sequence, and that a torn tail does not affect them.
 func FuzzReplay(f *testing.F) {
 	f.Add(written(f).Bytes())
 	f.Add([]byte("{}\n"))

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// dnsServers checks that the name server inside the cluster can get the addresses that the topology gives it. An API server refuses a
-// Service with any other, after everything before it was applied.
+// dnsServers checks that the in-cluster DNS server can use the cluster IPs in the topology. Otherwise the API server would reject its
+// Service partway through an apply.
 func (j *judge) dnsServers() {
 	const check = "dns-servers"
 	services := j.site.Ground.Services
@@ -45,7 +45,7 @@ func (j *judge) dnsServers() {
 	}
 }
 
-// freeLike proposes a free address of the same IP family.
+// freeLike returns a hint suffix with an unused address of the same IP family.
 func (j *judge) freeLike(addr netip.Addr) string {
 	services := j.site.Ground.Services
 	for _, r := range services.Ranges {
@@ -56,14 +56,14 @@ func (j *judge) freeLike(addr netip.Addr) string {
 	return ""
 }
 
-// podCIDRs checks that the declared ranges contain the addresses that pods really have. The name server answers nobody else.
+// podCIDRs checks that the declared podCIDRs contain the actual pod IPs, because the DNS server answers only clients in those ranges.
 func (j *judge) podCIDRs() {
 	const check = "pod-cidrs"
 	declared := ranges(j.site.PodCIDRs)
 	if len(declared) == 0 || j.unseen(check, "pods of all namespaces") {
 		return
 	}
-	// Of the other IP family pods may have addresses that nobody uses here.
+	// Ignore pod IPs of an IP family that the deployment does not use.
 	used := append(parsed(j.site.DNSServers), first(declared)...)
 	seen := slices.DeleteFunc(slices.Clone(j.site.Ground.Pods.Seen), func(a netip.Addr) bool {
 		return !slices.ContainsFunc(used, func(u netip.Addr) bool { return u.Is4() == a.Is4() })
@@ -91,7 +91,7 @@ func (j *judge) podCIDRs() {
 		"]`. Replicas outside podCIDRs cannot resolve their peers, because the DNS server only answers clients in those ranges")
 }
 
-// overlap checks that no two clusters share pod addresses, if pods reach one another by their addresses.
+// overlap checks that the clusters of a flat network have disjoint pod IP ranges.
 func (j *judge) overlap(sites []Site) {
 	const check = "pod-addresses"
 	if !j.settings.Flat || len(sites) < 2 {
@@ -130,7 +130,7 @@ func (j *judge) overlap(sites []Site) {
 	}
 }
 
-// podsOf returns what a cluster shows of its pods' addresses.
+// podsOf returns a cluster's observed pod IPs and node pod CIDRs.
 func podsOf(s Site) addresses.Pods {
 	pods := s.Ground.Pods
 	if len(pods.Nodes) == 0 {
@@ -141,7 +141,7 @@ func podsOf(s Site) addresses.Pods {
 	return pods
 }
 
-// ranges returns those texts that are ranges of addresses; validation reports all others.
+// ranges skips invalid values, which topology validation reports.
 func ranges(all []string) []netip.Prefix {
 	var out []netip.Prefix
 	for _, text := range all {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// inside returns two clusters with a name server in each, as kubeadm makes them: every node has a /24, and Services are in 10.96.0.0/12.
+// inside returns two kubeadm-style clusters: every node has a /24, and Services are in 10.96.0.0/12.
 func inside() []Site {
 	sites := sound()
 	for i := range sites {
@@ -89,7 +89,7 @@ func TestAddresses(t *testing.T) {
 	golden.Assert(t, said.String(), "addresses.golden")
 }
 
-// Names of classes mean something else in every cloud: what counts is what they make.
+// StorageClass names differ between clouds, so detection uses the provisioner and its parameters.
 func TestSlowDisks(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

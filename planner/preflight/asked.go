@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Asked returns what the replicas of a pool's StatefulSet request, according to the overlay's objects. A pool without a
-// StatefulSet requests nothing.
+// Asked returns the resources and scheduling constraints of a pool's StatefulSet in the overlay. A pool without a StatefulSet requires
+// nothing.
 func Asked(objects []map[string]any, pool string, replicas int) (Pool, error) {
 	out := Pool{Name: pool, Replicas: replicas}
 	for _, object := range objects {
@@ -63,7 +63,7 @@ func (p *Pool) take(set *appsv1.StatefulSet) {
 		p.Limits.CPU += limits.Cpu().MilliValue()
 		p.Limits.Memory += limits.Memory().Value()
 	}
-	for i := range template.InitContainers { // they run one after the other, before the containers
+	for i := range template.InitContainers { // they run sequentially, before the containers
 		r := requests(&template.InitContainers[i])
 		p.CPU, p.Memory = max(p.CPU, r.CPU), max(p.Memory, r.Memory)
 	}
@@ -91,8 +91,7 @@ func requests(c *corev1.Container) Sizes {
 	}
 }
 
-// onePerNode reports whether there is a required anti-affinity by host name. It assumes that the selector matches the pool's
-// own pods, as in every common manifest.
+// onePerNode considers only required anti-affinity. It assumes that the selector matches the pool's own pods, as is usual.
 func onePerNode(template *corev1.PodSpec) bool {
 	if template.Affinity == nil || template.Affinity.PodAntiAffinity == nil {
 		return false
@@ -105,8 +104,7 @@ func onePerNode(template *corev1.PodSpec) bool {
 	return false
 }
 
-// pinned returns the zones that a node selector or a required node affinity names. If the affinity has several alternative
-// terms, it returns none of theirs.
+// pinned returns the zones named by a node selector or a required node affinity. It ignores an affinity with several alternative terms.
 func pinned(template *corev1.PodSpec) []string {
 	if zone := template.NodeSelector[corev1.LabelTopologyZone]; zone != "" {
 		return []string{zone}

@@ -28,7 +28,7 @@ spec:
   - {metadata: {name: data}, spec: {storageClassName: fast, resources: {requests: {storage: 1Gi}}}}
 `
 
-// What replicas request is computed as the scheduler and the quotas do.
+// Requests are computed as the scheduler and ResourceQuotas compute them.
 func TestAsked(t *testing.T) {
 	t.Parallel()
 	var object map[string]any

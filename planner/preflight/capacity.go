@@ -39,7 +39,7 @@ func apart(p Pool) string {
 	return ""
 }
 
-// tight warns if one of the declared zones has no room, since the replicas would not be spread over all zones.
+// tight warns if a declared zone has no capacity for a replica, because the replicas would then be spread unevenly.
 func (j *judge) tight(check string, p Pool, fit int64) {
 	for _, zone := range j.site.Zones {
 		if len(p.Zones) > 0 && !slices.Contains(p.Zones, zone) {
@@ -61,8 +61,8 @@ func (j *judge) tight(check string, p Pool, fit int64) {
 		apart(p)), "")
 }
 
-// Fits returns how many replicas of a pool fit on the nodes if no others come. All replicas of a pool are alike, so the sum
-// over the nodes is exact.
+// Fits returns how many replicas of a pool fit on the nodes if no other pods are scheduled. The replicas are identical, so the sum over
+// the nodes is exact.
 func Fits(nodes []regions.NodeRoom, p Pool) int64 {
 	var sum int64
 	for _, n := range nodes {

@@ -28,7 +28,7 @@ func (j *judge) version() {
 	}
 }
 
-// zoneCopy checks the API server itself, since one that is new enough may have the feature switched off.
+// zoneCopy checks the API server's actual behaviour, because a recent version may still have the feature disabled.
 func (j *judge) zoneCopy() {
 	const check = "zone-copy"
 	switch {
@@ -61,7 +61,7 @@ func (j *judge) rights() {
 
 func (j *judge) classes() {
 	const check = "storage-class"
-	smallest := map[string]int64{} // volume of each class
+	smallest := map[string]int64{} // volume size, by StorageClass
 	for _, p := range j.site.Pools {
 		for _, c := range p.Claims {
 			if size, known := smallest[c.Class]; !known || c.Size < size {
@@ -183,7 +183,7 @@ func (j *judge) quotas() {
 	}
 }
 
-// asked returns how much of a resource that quotas count the replicas still to come need.
+// asked returns how much of a ResourceQuota resource the unscheduled replicas need.
 func (j *judge) asked(resource string) (need int64, known bool) {
 	for _, p := range j.site.Pools {
 		n := int64(p.Replicas)
@@ -232,7 +232,6 @@ func (j *judge) limits() {
 	}
 }
 
-// shown returns an amount for people, in the unit of its resource.
 func shown(resource string, n int64) string {
 	switch {
 	case strings.HasSuffix(resource, "cpu"):
@@ -243,7 +242,6 @@ func shown(resource string, n int64) string {
 	return fmt.Sprint(n)
 }
 
-// noneOr returns one text if there is something to count, and the other if there is nothing.
 func noneOr(many, none string, count int) string {
 	if count == 0 {
 		return none

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// skew warns about clusters of very different versions: the same plan works differently in them.
+// skew warns if clusters are more than one minor version apart, because the same plan may behave differently in them.
 func (j *judge) skew(sites []Site) {
 	const check = "version-skew"
 	var versions []string
@@ -33,7 +33,6 @@ func (j *judge) skew(sites []Site) {
 	j.say(OK, check, "the clusters are within one minor version: "+strings.Join(versions, ", "), "")
 }
 
-// minor returns the number of a MajorMinor version.
 func minor(version string) int {
 	var major, number int
 	if _, err := fmt.Sscanf(version, "v%d.%d", &major, &number); err != nil {
@@ -45,8 +44,8 @@ func minor(version string) int {
 // clockLimit is what databases commonly tolerate between their nodes (CockroachDB's --max-offset is 500 ms by default).
 const clockLimit = 500 * time.Millisecond
 
-// clocks compares the clocks of the API servers. These say something about the nodes' clocks only if both are synchronised in
-// the same way. It warns if they certainly differ by more than the limit.
+// clocks warns if the API servers' clocks certainly differ by more than maxClockSkew. That applies to the nodes only if they are
+// synchronised in the same way.
 func (j *judge) clocks(sites []Site) {
 	const check = "clocks"
 	clean, widest := true, time.Duration(0)

@@ -9,31 +9,31 @@ import (
 	"time"
 )
 
-// The kinds of a Question.
+// The kinds of ProbeQuery.
 const (
-	AskTCP       = "tcp"       // Target is address:port: can a connection be opened, and how long does it take?
-	AskName      = "name"      // Target is a name: does the pod's own resolver know it?
-	AskAuthority = "authority" // Target is host:port/name: does that name server answer for the name's zone?
+	AskTCP       = "tcp"       // open and time a connection to Target (address:port)
+	AskName      = "name"      // resolve Target with the pod's resolver
+	AskAuthority = "authority" // query an authoritative DNS server; Target is host:port/name
 )
 
-// Question is one thing that a probe finds out from inside a pod.
+// Question is one network check to run inside a pod.
 type Question struct {
 	Kind, Target string
-	// To is the cluster that an AskTCP should reach.
+	// To is the destination cluster of a QueryTCP.
 	To string
 }
 
-// Argument returns the question as an argument of a probe's command.
+// Argument encodes the query as a command-line argument of the probe.
 func (q Question) Argument() string { return q.Kind + "=" + q.Target }
 
-// Answer is a probe's answer to one question.
+// Answer is the result of one ProbeQuery.
 type Answer struct {
 	Kind, Target string
-	RTT          time.Duration // for an AskTCP
-	Error        string        // empty: it worked
+	RTT          time.Duration // set for a QueryTCP
+	Error        string        // empty: success
 }
 
-// Line returns the answer as a probe prints it: four fields separated by tabs, with the round trip in microseconds.
+// Line formats the result as a probe prints it: four tab-separated fields, with the round-trip time in microseconds.
 func (a Answer) Line() string {
 	result, detail := "ok", strconv.FormatInt(a.RTT.Microseconds(), 10)
 	if a.Error != "" {
@@ -42,7 +42,7 @@ func (a Answer) Line() string {
 	return strings.Join([]string{a.Kind, a.Target, result, detail}, "\t") + "\n"
 }
 
-// ReadAnswers reads what probes printed. It ignores other lines, since images may print some of their own.
+// ReadAnswers parses a probe's output. It ignores other lines, which the image may print.
 func ReadAnswers(output string) []Answer {
 	var out []Answer
 	for line := range strings.Lines(output) {
@@ -64,28 +64,28 @@ func ReadAnswers(output string) []Answer {
 	return out
 }
 
-// Path is the connection from a pod of one cluster to a pod of another.
+// Path is the result of connecting from a pod in one cluster to a pod in another.
 type Path struct {
 	From   string        `json:"from"`
 	To     string        `json:"to"`
 	Target string        `json:"target"` // address:port
 	RTT    time.Duration `json:"-"`
-	Micros int64         `json:"rtt_us,omitempty"` // of the fastest handshake among the attempts, in microseconds
+	Micros int64         `json:"rtt_us,omitempty"` // the fastest handshake, in microseconds
 	Error  string        `json:"error,omitempty"`
 }
 
-// Probe is what was found from inside one cluster.
+// Probe holds the results of the network checks from inside one cluster.
 type Probe struct {
-	By    string // the pod
+	By    string // the pod that ran the checks
 	Paths []Path
 	Names []Answer
-	// Problem says why nothing could be found out, and Mend what to do about it. Doubt: the problem says nothing about the
-	// cluster itself, for example if the image lacks the tools.
+	// Problem is why the checks could not run, and Mend is the hint to fix it. Doubt is true if the problem is not a fault of the
+	// cluster, for example if the image lacks the tools.
 	Problem, Mend string
 	Doubt         bool
 }
 
-// Learned matches the answers of a cluster's probe with its questions. A question without an answer counts as failed.
+// Learned matches the results of a cluster's probe with its queries. A query without a result counts as failed.
 func Learned(cluster, by string, asked []Question, answers []Answer) *Probe {
 	p := &Probe{By: by}
 	for _, q := range asked {
@@ -105,7 +105,7 @@ func Learned(cluster, by string, asked []Question, answers []Answer) *Probe {
 	return p
 }
 
-// Paths returns the paths of all sites, in their order.
+// Paths returns the probed connections of all clusters, in order.
 func Paths(sites []Site) []Path {
 	var out []Path
 	for _, s := range sites {
@@ -116,7 +116,7 @@ func Paths(sites []Site) []Path {
 	return out
 }
 
-// clusterDNS says which DNS answers the pods, and how it finds the names of the replicas.
+// clusterDNS reports which cluster DNS the pods use, and how it resolves the replicas' names.
 func (j *judge) clusterDNS() {
 	const check = "cluster-dns"
 	d := j.site.DNS
@@ -137,7 +137,7 @@ func (j *judge) clusterDNS() {
 	}
 }
 
-// network judges what a probe found. Without a probe it says nothing.
+// network evaluates the cluster's ProbeReport, if there is one.
 func (j *judge) network() {
 	const check = "network"
 	p := j.site.Probe
@@ -203,7 +203,7 @@ func (j *judge) names(check string, p *Probe) {
 	}
 }
 
-// Trip formats a round trip for people.
+// Trip formats a round-trip time in milliseconds.
 func Trip(d time.Duration) string {
 	if d < 10*time.Millisecond {
 		return fmt.Sprintf("%.1f ms", float64(d.Microseconds())/1000)

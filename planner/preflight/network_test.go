@@ -62,7 +62,7 @@ func TestNetworkVerdicts(t *testing.T) {
 	golden.Assert(t, said.String(), "findings-network.golden")
 }
 
-// Answers are read back as the probe meant them, whatever else its image prints.
+// Other output of the image is ignored.
 func TestAnswersSurviveTheirLines(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -101,7 +101,7 @@ func FuzzReadAnswers(f *testing.F) {
 	})
 }
 
-// The command for replicas is run as they would run it.
+// This runs the real script with bash.
 func TestReplicaCommand(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {

@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// accepts reports whether the scheduler could put a replica on a node if there were room: the pod tolerates the node's taints,
-// and the node matches what the pod asks for.
+// accepts reports whether the pod tolerates the node's taints and the node matches its selector and affinity. It ignores capacity.
 func (p Pool) accepts(n regions.NodeRoom) bool {
 	if untolerated(p.Pod, n) != "" {
 		return false
@@ -25,7 +24,7 @@ func (p Pool) accepts(n regions.NodeRoom) bool {
 	return asked && err == nil
 }
 
-// untolerated returns a taint of the node that the pod does not tolerate, as kubectl writes it. It is empty if there is none.
+// untolerated returns a taint that the pod does not tolerate, in kubectl's format, or "".
 func untolerated(pod corev1.PodSpec, n regions.NodeRoom) string {
 	for _, t := range n.Taints {
 		taint := corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)}
@@ -36,7 +35,6 @@ func untolerated(pod corev1.PodSpec, n regions.NodeRoom) string {
 	return ""
 }
 
-// keptAway names the taints that keep a pool's pods away from nodes.
 func keptAway(nodes []regions.NodeRoom, p Pool) string {
 	var taints []string
 	for _, n := range nodes {
@@ -62,11 +60,9 @@ func (j *judge) usable() []regions.NodeRoom {
 	})
 }
 
-// sleepVersion is the first version of Kubernetes that supports preStop.sleep by default (KEP-3960). An older API server
-// refuses the pods.
+// sleepVersion is the first Kubernetes version that enables preStop.sleep by default (KEP-3960). Older API servers reject the pods.
 const sleepVersion = "v1.30"
 
-// sleeps checks for preStop.sleep, which the API server may not know yet.
 func (j *judge) sleeps() {
 	version := j.site.Ground.ServerVersion
 	if !semver.IsValid(version) || semver.Compare(semver.MajorMinor(version), sleepVersion) >= 0 {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// podSecurity reports whether the namespace accepts the pods. Without this check that would only show once their controller creates them.
+// podSecurity checks that the namespace admits the pods. A rejection would otherwise appear only when their controller creates them.
 func (j *judge) podSecurity() {
 	const check = "pod-security"
 	if len(j.site.Trials) == 0 {

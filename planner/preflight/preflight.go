@@ -1,5 +1,5 @@
-// Package preflight judges whether clusters can carry a deployment, from what was read in them and what the deployment needs.
-// It is pure: the same facts give the same findings in the same order.
+// Package preflight checks whether clusters can host a deployment, by comparing their observed state with its requirements. It is pure
+// and deterministic. Start reading at RunChecks.
 package preflight
 
 import (
@@ -14,8 +14,8 @@ import (
 // Level is the result of a check.
 type Level string
 
-// The levels. Failed will certainly stop the installation or break a promise. Warning means that the result is in doubt, could
-// not be checked, or costs something later.
+// The levels. Failed means that the installation would fail or violate the survival goal. Warning means that the result is uncertain,
+// could not be checked, or may cause problems later.
 const (
 	OK      Level = "ok"
 	Warning Level = "warning"
@@ -24,81 +24,80 @@ const (
 
 // Finding is the result of one check.
 type Finding struct {
-	Cluster string `json:"cluster,omitempty"` // empty: about all clusters together
-	Check   string `json:"check"`             // stable, such as storage-class
+	Cluster string `json:"cluster,omitempty"` // empty for a cross-cluster check
+	Check   string `json:"check"`             // a stable ID, such as storage-class
 	Level   Level  `json:"level"`
 	Message string `json:"message"`
-	Hint    string `json:"hint,omitempty"` // what to do; empty if all is well
+	Hint    string `json:"hint,omitempty"` // how to fix it; empty for OK
 }
 
 // Pool is what one StatefulSet needs from a cluster.
 type Pool struct {
 	Name     string
-	Replicas int // those without a node yet
-	// CPU (in milli-cores) and Memory (in bytes) are the requests of one replica. Containers has those of each of its containers.
+	Replicas int // replicas that are not scheduled yet
+	// CPU (millicores) and Memory (bytes) are the requests of one replica. Containers holds the requests of each container.
 	CPU, Memory int64
 	Limits      Sizes // the limits of one replica, 0: none
 	Containers  []Sizes
-	// OnePerNode: two replicas never share a node.
+	// OnePerNode is true if two replicas never share a node.
 	OnePerNode bool
 	// Zones are the only zones in which replicas may run; empty: all.
 	Zones  []string
 	Claims []Claim
-	// Pod is the rendered pod, which says which nodes it asks for and which taints it tolerates.
+	// Pod is the rendered pod spec, with its node selector, affinity and tolerations.
 	Pod corev1.PodSpec
 }
 
-// Sizes are in milli-cores and bytes.
+// Sizes holds CPU in millicores and memory in bytes.
 type Sizes struct{ CPU, Memory int64 }
 
-// Claim is one volume of each replica.
+// Claim is one volumeClaimTemplate of a StatefulSet.
 type Claim struct {
-	Name, Class string // an empty class: the default one
+	Name, Class string // an empty Class is the default StorageClass
 	Size        int64  // bytes
 }
 
-// Site is one cluster: what the deployment needs there, and what the cluster offers.
+// Site holds the deployment's requirements in one cluster, and that cluster's observed resources (Ground).
 type Site struct {
 	Cluster  string
 	Zones    []string // declared
 	PodCIDRs []string // declared
-	// DNSServers are the declared addresses of the name server inside the cluster, and NameServer is its Service, as namespace/name.
+	// DNSServers are the declared cluster IPs of the in-cluster DNS server, and NameServer is its Service, as namespace/name.
 	DNSServers []string
 	NameServer string
 	Pools      []Pool
 	Ground     regions.ClusterResources
-	// ZoneCopy says whether the API server copies zones to pods, and ZoneCopyUnknown why that is not known.
+	// ZoneCopy is whether the API server copies zone labels to pods. ZoneCopyUnknown is the reason if that could not be checked.
 	ZoneCopy        regions.ZoneCopy
 	ZoneCopyUnknown string
-	// Mode is the mode for which the credentials need rights, and Lacking are the missing rights, as phrases. Without a mode,
-	// rights are not judged.
+	// Mode is the RBAC mode to check, and Lacking describes the missing permissions. If Mode is empty, permissions are not checked.
 	Mode    string
 	Lacking []string
-	// Trials say whether the cluster would accept the pods of each workload; nil: not tried.
+	// Trials are the results of creating each workload's pods with a dry run; nil: not attempted.
 	Trials []regions.PodTrial
-	// DNS is what answers the cluster's pods; nil: not checked.
+	// DNS is the cluster DNS that the pods use; nil: not checked.
 	DNS *ClusterDNS
-	// Probe is what was found from inside a pod; nil: there was no probe.
+	// Probe holds the results of the network checks from inside a pod; nil: not run.
 	Probe *Probe
 }
 
-// ClusterDNS is a cluster's own DNS.
+// ClusterDNS describes the DNS service that a cluster's pods use.
 type ClusterDNS struct {
 	Program string // such as CoreDNS, behind NodeLocal DNSCache; empty: it was not recognised
 	Unknown string // why it could not be checked
-	// Direct: the replicas ask the deployment's name server themselves, so this DNS needs no entry for their names.
+	// Direct is true if the replicas query the deployment's DNS server directly, so no stub domain entry is needed.
 	Direct bool
 }
 
-// Settings are the settings of the topology on which checks depend.
+// Settings holds the topology settings that the checks depend on.
 type Settings struct {
 	ZoneLabels bool // locality.zone is podLabel
-	Flat       bool // network.mode is flat: pods of different clusters reach each other by their addresses
-	// SecurityHint says what to do if the rules of a namespace reject the pods.
+	Flat       bool // network.mode is flat: pod IPs are routable across clusters
+	// SecurityHint is the hint to show if a namespace rejects the pods.
 	SecurityHint string
 }
 
-// Judge returns the findings of all checks: first by cluster, in the given order, then those about all clusters together.
+// Judge returns the findings of each cluster in order, followed by those of the cross-cluster checks.
 func Judge(s Settings, sites []Site) []Finding {
 	j := &judge{settings: s}
 	for _, site := range sites {
@@ -128,7 +127,7 @@ func Judge(s Settings, sites []Site) []Finding {
 	return j.found
 }
 
-// JudgeNetwork is that part of Judge which is about whether pods of different clusters can reach one another.
+// JudgeNetwork runs only the checks of pod connectivity across clusters.
 func JudgeNetwork(sites []Site) []Finding {
 	j := &judge{settings: Settings{Flat: true}}
 	j.overlap(sites)
@@ -151,10 +150,9 @@ func Worst(found []Finding) Level {
 	return worst
 }
 
-// judge collects the findings.
 type judge struct {
 	settings Settings
-	site     Site // the one being judged
+	site     Site // the cluster being checked
 	found    []Finding
 }
 
@@ -162,7 +160,7 @@ func (j *judge) say(level Level, check, message, hint string) {
 	j.found = append(j.found, Finding{Cluster: j.site.Cluster, Check: check, Level: level, Message: message, Hint: hint})
 }
 
-// unseen reports whether a check cannot be made for lack of rights, and adds a finding that says so.
+// unseen adds a warning and returns true if one of the resources could not be listed for lack of permission.
 func (j *judge) unseen(check string, what ...string) bool {
 	for _, w := range what {
 		if slices.Contains(j.site.Ground.NotLooked, w) {
@@ -174,7 +172,6 @@ func (j *judge) unseen(check string, what ...string) bool {
 	return false
 }
 
-// distinct returns the values sorted and without duplicates.
 func distinct[T cmp.Ordered](values []T) []T {
 	out := slices.Clone(values)
 	slices.Sort(out)

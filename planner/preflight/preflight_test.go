@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// sound returns a pair of clusters where nothing is wrong.
 func sound() []Site {
 	site := func(name, cidr string) Site {
 		var nodes []regions.NodeRoom
@@ -40,7 +39,7 @@ func sound() []Site {
 	return []Site{site("one", "10.1.0.0/16"), site("two", "10.2.0.0/16")}
 }
 
-// troubled returns the findings that are not ok, as "cluster/check level: message".
+// troubled returns the findings that are not OK, as "cluster/check level: message".
 func troubled(found []Finding) []string {
 	var out []string
 	for _, f := range found {
@@ -154,7 +153,7 @@ func TestVerdicts(t *testing.T) {
 	golden.Assert(t, said.String(), "findings.golden")
 }
 
-// compare expects exactly these checks not to be ok, and notes the text of each.
+// compare expects exactly the wanted checks not to be OK, and writes their messages to out.
 func compare(t *testing.T, said *strings.Builder, name string, found []Finding, want []string) {
 	t.Helper()
 	var got []string
@@ -169,7 +168,6 @@ func compare(t *testing.T, said *strings.Builder, name string, found []Finding, 
 	}
 }
 
-// Every problem comes with a hint.
 func TestEveryTroubleHasAHint(t *testing.T) {
 	t.Parallel()
 	sites := sound()
@@ -186,7 +184,6 @@ func TestEveryTroubleHasAHint(t *testing.T) {
 	}
 }
 
-// Fits gives the same number as placing one replica after another.
 func TestFitsIsWhatPlacingOneAfterAnotherGives(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -229,7 +226,6 @@ func placed(nodes []regions.NodeRoom, p Pool) int64 {
 	}
 }
 
-// If no cluster answered, nothing is said about what the clusters have in common.
 func TestNothingIsSaidOfNobody(t *testing.T) {
 	t.Parallel()
 	if found := Judge(Settings{Flat: true}, nil); len(found) > 0 {

@@ -1,8 +1,8 @@
 package preflight
 
-// ReplicaCommand returns the command that asks the questions inside a replica. The replica's image needs bash, which can open
-// TCP connections itself (/dev/tcp; Bash Reference Manual, "Redirections"). The output has the format of Answer.Line. Every
-// attempt has a time limit, and all questions are asked at once.
+// ReplicaCommand returns the command that runs the queries inside a replica. The image needs bash, which opens TCP connections through
+// /dev/tcp (Bash Reference Manual, "Redirections"). The queries run in parallel with a timeout per attempt, and the output has the format
+// of ProbeResult.Line.
 func ReplicaCommand(asked []Question) []string {
 	argv := []string{"bash", "-c", replicaScript, "quorate-preflight"}
 	for _, q := range asked {
@@ -11,9 +11,8 @@ func ReplicaCommand(asked []Question) []string {
 	return argv
 }
 
-// replicaScript reads the time from EPOCHREALTIME (bash 5), or else from date, which costs a process. Without the decimal point
-// or comma, that is the time in microseconds. The process that opens the connection also measures the time, so that starting a
-// process is not included.
+// replicaScript reads the time from EPOCHREALTIME (bash 5), falling back to date, which forks a process. Removing the decimal separator
+// yields microseconds. The connecting process measures the time itself, to exclude its own startup.
 const replicaScript = `
 dial='now=${EPOCHREALTIME:-$(date +%s.%6N)}; before=${now/[.,]/}
 exec 3<>"/dev/tcp/$0/$1" || exit 1

@@ -13,20 +13,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Stopped is the error of a run that ended before its plan was done: what went wrong, what state the clusters are in,
-// and what to do next. Nothing is rolled back automatically, since that would disrupt the service too.
+// Stopped is the error of a run that did not complete its plan: the cause, the state of the clusters, and what to do next. Nothing is
+// rolled back automatically, because a rollback is disruptive too.
 type Stopped struct {
 	Err   error
-	Where []string // a line for each cluster
-	Next  string   // an instruction; empty if the caller has to say it by the kind of the cause
+	Where []string // one status line per cluster
+	Next  string   // what to do next; if empty, the caller derives it from the kind of Err
 }
 
-// Error is the cause alone; Account prints the rest.
+// Error returns only the cause. Report includes the cluster status.
 func (s *Stopped) Error() string { return s.Err.Error() }
 
 func (s *Stopped) Unwrap() error { return s.Err }
 
-// Account is the cause and the state of every cluster, in lines for people.
+// Account returns the cause and the status of every cluster, as human-readable lines.
 func (s *Stopped) Account() string {
 	return strings.Join(append([]string{splitStepErrors(s.Err.Error(), s.Err), "cluster status:"}, s.Where...), "\n")
 }
@@ -56,7 +56,7 @@ func splitStepErrors(text string, err error) string {
 	return text
 }
 
-// account looks at every cluster once more, even after an abort.
+// account re-reads every cluster for the report, even after an abort.
 func (x *execution) account(ctx context.Context, cause error) error {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
@@ -77,12 +77,12 @@ func (x *execution) account(ctx context.Context, cause error) error {
 	return stopped
 }
 
-// late is the error of a wait that was too long, while all clusters answered.
+// late is the error of a wait that timed out while all clusters were reachable.
 type late string
 
 func (l late) Error() string { return string(l) }
 
-// restartHint names a replica that may hang: the run waited in vain, and takes that one down itself in no step.
+// restartHint names a replica that may be hung: a wait timed out, and no step of the plan restarts that replica.
 func (x *execution) restartHint(v view, cause error) string {
 	if _, waited := errors.AsType[late](cause); !waited || !x.plan.Promise.InForce {
 		return ""
@@ -98,7 +98,7 @@ func (x *execution) restartHint(v view, cause error) string {
 	return ""
 }
 
-// replaceHint names a replica for which the run has waited in vain, and that may never start with the disk that it has.
+// replaceHint names a replica that the run waited for in vain, and that may never start with its current volume.
 func (x *execution) replaceHint(v view, cause error) string {
 	_, waited := errors.AsType[late](cause)
 	if _, broken := errors.AsType[wontStart](cause); !waited && !broken || !x.plan.Promise.InForce {
@@ -117,30 +117,29 @@ func (x *execution) replaceHint(v view, cause error) string {
 	return ""
 }
 
-// outdated is the error of a step that no longer fits the clusters: it says what has changed since the plan was made.
+// outdated describes a change since planning that invalidates a step.
 type outdated string
 
 func (e outdated) Error() string { return string(e) }
 
-// ErrOutdated is what errors.Is finds in the error of a step that no longer fits the clusters. A new plan does.
+// ErrOutdated matches (errors.Is) the error of a step that no longer fits the clusters. The remedy is a new plan.
 var ErrOutdated = errors.New("the clusters have changed since the plan was created")
 
 // Is makes errors.Is(err, ErrOutdated) true.
 func (e outdated) Is(target error) bool { return target == ErrOutdated }
 
-// wontStart is the error of a pod that will not start until somebody fixes something.
+// wontStart is the error of a pod that will not start without intervention.
 type wontStart struct{ error }
 
-// drilled is the error of a pod that a drill keeps away.
+// drilled is the error of a pod that a drill's injected failure keeps from being created.
 type drilled struct{ error }
 
-// imageDenied is the error of a pod whose image the registry refuses to hand out.
 type imageDenied struct{ error }
 
-// otherImage is the error of a pod that runs another image than its StatefulSet says.
+// otherImage is the error of a pod whose image differs from that in its StatefulSet.
 type otherImage struct{ error }
 
-// next says what to do about a cause that only the engine knows.
+// next returns what to do about a cause that only the engine understands, or "".
 func next(cause error) string {
 	var foreign *planner.ForeignTemplate
 	var pod otherImage
@@ -175,13 +174,13 @@ func next(cause error) string {
 	case errors.As(cause, &broken):
 		return "fix the error that prevents the pod from starting (for example, a wrong image in the topology), then re-run the command " +
 			"to continue the rollout"
-	case errors.Is(cause, ErrStopped), errors.Is(cause, context.Canceled): // last, since whatever ends a run also cuts off its requests
+	case errors.Is(cause, ErrStopped), errors.Is(cause, context.Canceled): // last, because any abort also cancels the run's requests
 		return "re-run the command to continue"
 	}
 	return ""
 }
 
-// where describes one cluster in a line: how many replicas are ready, the partition, and which replicas are in trouble.
+// where returns one line with the ready replicas, the partition and any failing replicas.
 func where(v view, cluster string) string {
 	if err := v.errs[cluster]; err != nil {
 		return fmt.Sprintf("%s: unreachable: %s", cluster, reason(err))
@@ -194,7 +193,7 @@ func where(v view, cluster string) string {
 	return cluster + ": " + cmp.Or(strings.Join(append(parts, remains(state)...), "; "), "not installed")
 }
 
-// remains describes what is left of pools whose StatefulSet was deleted.
+// remains lists terminating StatefulSets and orphaned pods.
 func remains(state regions.ClusterState) []string {
 	var out, pods []string
 	for _, name := range state.Ending {

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What to do next depends on why a run stopped. If this package does not know, the caller says it by the kind of the
-// cause.
+// An unknown cause gets no hint, so that the caller derives one from the kind of error.
 func TestNextFitsTheCause(t *testing.T) {
 	t.Parallel()
 	advice := map[string]string{}
@@ -42,7 +41,7 @@ func TestNextFitsTheCause(t *testing.T) {
 	}
 }
 
-// What is left of a pool without a StatefulSet is told, also beside one that has its own.
+// Orphaned pods and terminating StatefulSets are reported, even next to an intact StatefulSet.
 func TestTheAccountTellsWhatIsLeft(t *testing.T) {
 	t.Parallel()
 	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Loose: &regions.LoosePod{}}

@@ -11,10 +11,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// readdress tells the other members the address that a replica will have once it runs the newest template. The replicas
-// that already run that template come first: a run that died, or a template that was taken back, may have left one of
-// them with an outdated address, and two such replicas would not find each other. While the members elect a leader,
-// they cannot be told anything, so the step waits.
+// readdress registers the address that a replica will have with the newest template. It first corrects the replicas that already run that
+// template: a crash or a rollback may have left one with an outdated address, and two such replicas cannot reach each other. During a
+// leader election the update fails, so the step waits.
 func (s stepBase) readdress(ctx context.Context, seen view, id regions.ReplicaID) error {
 	if err := s.tellAddresses(ctx, seen, append(updated(seen), id)); err != nil {
 		return notYet("the database to update its members' addresses: " + err.Error())
@@ -22,8 +21,7 @@ func (s stepBase) readdress(ctx context.Context, seen view, id regions.ReplicaID
 	return nil
 }
 
-// readdressUpdated tells the members the addresses of all replicas that run the newest template, in case that was not
-// possible before.
+// readdressUpdated registers the addresses of all replicas that run the newest template, in case that failed earlier.
 func (s stepBase) readdressUpdated(ctx context.Context) error {
 	if !s.hasAddresses() {
 		return nil
@@ -35,10 +33,9 @@ func (s stepBase) readdressUpdated(ctx context.Context) error {
 	return s.tellAddresses(ctx, seen, updated(seen))
 }
 
-// electionRecheck is how often members are asked again while they elect a leader.
 const electionRecheck = time.Second
 
-// awaitMembers waits until the database lists its members, which it cannot do before they have elected a leader.
+// awaitMembers waits until the database lists its members, which requires a leader.
 func (s stepBase) awaitMembers(ctx context.Context) error {
 	stillMissing := func(ctx context.Context, _ view) ([]string, error) {
 		seen := s.observeAll(ctx, s.clusters())
@@ -51,17 +48,16 @@ func (s stepBase) awaitMembers(ctx context.Context) error {
 			}
 			return nil, nil
 		}
-		return nil, nil // no updated replica is up, so there is no address to tell
+		return nil, nil // no updated replica is up, so there is no address to register
 	}
 	return s.waits().poll(ctx, wait{clusters: s.clusters(), deadline: s.timeout(), recheck: electionRecheck, stillMissing: stillMissing})
 }
 
-// hasAddresses tells whether members have to be told where the others are, and whether there are any members yet.
+// hasAddresses reports whether the profile registers member addresses and the database is initialised.
 func (s stepBase) hasAddresses() bool {
 	return s.Profile.Members.Address != nil && s.plan.Promise.InForce
 }
 
-// updated are the replicas that run the newest template.
 func updated(seen view) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range seen.all() {
@@ -74,9 +70,8 @@ func updated(seen view) []regions.ReplicaID {
 	return out
 }
 
-// tellAddresses tells the members the addresses of replicas that they look for in the wrong place. If that fails for a
-// replica that is down, it is only noted and done later: without a quorum the members' list cannot be changed, and the
-// replica stays down until it is restarted.
+// tellAddresses corrects the registered addresses of replicas. A failure for a replica that is down is only reported, and retried later:
+// the member list cannot change without a quorum, and the replica stays down until it is restarted.
 func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.ReplicaID) error {
 	if !s.hasAddresses() || len(ids) == 0 {
 		return nil
@@ -98,14 +93,14 @@ func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.Re
 	return nil
 }
 
-// changeAddress changes where the members look for a replica, if their list has another address.
+// changeAddress does nothing if the member list already has the right address.
 func (s stepBase) changeAddress(ctx context.Context, seen view, id regions.ReplicaID, list string) error {
 	how, db := s.Profile.Members.Address, s.database()
 	member, right, err := s.readAddress(seen, id, list)
 	if err != nil || right {
 		return err
 	}
-	s.step.Cluster = id.Cluster // the journal names the cluster of this replica, whatever cluster the step is for
+	s.step.Cluster = id.Cluster // journal the replica's cluster, not the step's
 	detail := fmt.Sprintf("update the member address of %s to %s", id, how.Wanted(db.host(id), s.Profile.SeedPort))
 	if err := s.intend(detail, seen); err != nil {
 		return err
@@ -116,7 +111,7 @@ func (s stepBase) changeAddress(ctx context.Context, seen view, id regions.Repli
 	return s.wrote("address of "+id.String(), "")
 }
 
-// readAddress finds a replica in the list of members: by its name, or by its address if others have named the members.
+// readAddress finds a replica in the member list by name or, with the user's own manifests, by address.
 func (s stepBase) readAddress(seen view, id regions.ReplicaID, list string) (member string, right bool, err error) {
 	how := *s.Profile.Members.Address
 	if s.Topology.Spec.Base != "" {
@@ -132,8 +127,8 @@ func (s stepBase) readAddress(seen view, id regions.ReplicaID, list string) (mem
 	return answers.ReadAddress(how, list, s.database().host(id), s.Profile.SeedPort)
 }
 
-// anyoneAbout runs a hook about a replica: {host} is the replica's stable name, {target} its member. It tries one
-// replica of each cluster, one cluster after another, until the hook succeeds.
+// anyoneAbout runs a hook with {host} set to the subject's stable DNS name and {target} to member. It tries one replica of each cluster
+// in turn until the hook succeeds.
 func (d database) anyoneAbout(ctx context.Context, seen view, about regions.ReplicaID, hook kustomize.Hook, member string) (string, error) {
 	argv, err := hook.CommandFor(d.host(about), d.Profile.SeedPort, member)
 	if err != nil {

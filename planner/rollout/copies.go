@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// copies remembers which replicas served when the database last had every copy of its data. A replica that is new or
-// has come back may be ready long before it has its share.
+// copies remembers which pods were serving when the database last reported full replication. A new or restarted replica may be ready long
+// before it has its share of the data.
 type copies struct {
-	told  bool // the database counts missing copies, and the run asks for them
+	told  bool // the database reports under-replication, and the plan has a health check
 	mu    sync.Mutex
 	whole map[service]bool
 }
@@ -23,8 +23,7 @@ func (c *copies) expect(gate *kustomize.Gate, plan *planner.Plan) {
 		plan.Has(func(t planner.Traits) bool { return t.Gate })
 }
 
-// learn notes whether the database has just reported that no copy is missing, for the replicas that serve in a view. It
-// tells whether that is news.
+// learn stores whether the database reported full replication for the serving pods. It returns true if that changed anything.
 func (c *copies) learn(v view, complete bool) bool {
 	whole := map[service]bool{}
 	for _, s := range serving(v) {
@@ -37,14 +36,13 @@ func (c *copies) learn(v view, complete bool) bool {
 	return news
 }
 
-// unsure tells whether some replica serves although the database has not confirmed since that no copy is missing.
+// unsure reports whether a pod has started serving since the database last confirmed full replication.
 func (c *copies) unsure(v view) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.told && slices.ContainsFunc(serving(v), func(s service) bool { return !c.whole[s] })
 }
 
-// serving lists the pods that are up, and since when they serve.
 func serving(v view) []service {
 	return slices.DeleteFunc(restarts(v), func(s service) bool {
 		pod := planner.FindPod(v.states[s.replica.Cluster], s.replica)
@@ -52,8 +50,7 @@ func serving(v view) []service {
 	})
 }
 
-// learnCopies notes what the database has just said about its copies, and updates the picture of the replicas if that
-// is news.
+// learnCopies stores the result, and triggers a health event if it changed.
 func (x *execution) learnCopies(v view, complete bool) {
 	if x.copies.learn(v, complete) {
 		x.fleet.mu.Lock()
@@ -62,5 +59,4 @@ func (x *execution) learnCopies(v view, complete bool) {
 	}
 }
 
-// claims tells whether an exposure says that something can fail safely.
 func claims(e regions.Exposure) bool { return e.Strongest() != regions.FailureNone }

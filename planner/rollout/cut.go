@@ -12,29 +12,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cut disconnects the replicas of a drill from something while they keep running, and makes sure that this has an
-// effect. It is one kind of faultStep.
+// cut is the kind of injectFaultStep that blocks traffic of running replicas, and verifies that the block is effective.
 type cut struct{ faultStep }
 
 const (
-	// partitionSettles is how long a database may need to notice that it has lost the others.
+	// partitionSettles is how long a database may take to notice that it has lost its peers.
 	partitionSettles = 15 * time.Second
-	// cutFails is how long to wait for an effect before blaming the clusters' network.
+	// cutFails is how long to wait before concluding that the network does not enforce the block.
 	cutFails = time.Minute
 )
 
-// errNoEffect: the replicas still reach what the drill was to cut them off from.
 var errNoEffect = errors.New("the drill did not block any traffic: either the clusters' network plugin does not enforce " +
 	"NetworkPolicies, or another NetworkPolicy allows the traffic")
 
-// errNoMeasure: it would be impossible to see whether the drill has an effect.
 var errNoMeasure = errors.New("cannot measure the drill's effect, so no traffic was blocked. The connections to block are already " +
 	"failing, or cannot be tested, from these replicas")
 
 func (c cut) begin(ctx context.Context) error {
 	clusters, fault := planner.ClustersWith(c.step.Payload.Targets), c.step.Payload.Fault
 	if fault == planner.FaultIsolate {
-		clusters = c.clusters() // both sides
+		clusters = c.clusters() // block traffic on both sides
 	}
 	if reached, err := c.reaches(ctx); err != nil || !reached {
 		return errors.Join(fmt.Errorf("%w: %s", errNoMeasure, joinReplicas(c.step.Payload.Targets)), err)
@@ -50,14 +47,13 @@ func (c cut) begin(ctx context.Context) error {
 	return c.awaitEffect(ctx)
 }
 
-// strikes announces that from now on something may be lost. The drill's duration counts from when its effect was seen.
+// strikes announces that the failure starts. The drill's duration counts from when its effect is observed.
 func (c cut) strikes() {
 	c.emit(c.stepEvent(EventFault, c.step, "injecting failure: "+c.step.Summary))
 }
 
-// awaitEffect waits until the cut has an effect. Isolated replicas that still reach the others, although the network
-// lets no new connection through, are restarted: many networks leave open connections alone. Anything else that a drill
-// cuts off is asked for anew each time.
+// awaitEffect waits until the traffic is blocked. Isolated replicas that still reach their peers although new connections fail are
+// restarted, because many network plugins leave established connections open. The other faults affect new connections only.
 func (c cut) awaitEffect(ctx context.Context) error {
 	if c.step.Payload.Fault == planner.FaultIsolate {
 		if c.ends(ctx, partitionSettles, c.reaches) {
@@ -73,7 +69,7 @@ func (c cut) awaitEffect(ctx context.Context) error {
 	return c.awaitEnd(ctx, c.reaches)
 }
 
-// awaitEnd waits until the replicas no longer reach something, and fails if they still do after cutFails.
+// awaitEnd fails if the probe still connects after partitionEffectTimeout.
 func (c cut) awaitEnd(ctx context.Context, reaches func(context.Context) (bool, error)) error {
 	switch {
 	case c.ends(ctx, cutFails, reaches):
@@ -96,8 +92,7 @@ func (c cut) reconnect(ctx context.Context) error {
 	})
 }
 
-// ends waits until the replicas no longer reach what they are cut off from. It returns false if they still do at the
-// end.
+// ends returns false if the probe still connects when the time is up.
 func (c cut) ends(ctx context.Context, within time.Duration, reaches func(context.Context) (bool, error)) bool {
 	clusters := planner.ClustersWith(c.step.Payload.Targets)
 	return c.waits().poll(ctx, wait{
@@ -111,8 +106,7 @@ func (c cut) ends(ctx context.Context, within time.Duration, reaches func(contex
 	}) == nil
 }
 
-// reaches tells whether the first running replica of the drill still reaches what it is to be cut off from. The error
-// says why that is not known.
+// reaches reports whether the first running target still reaches what the drill blocks. An error means that this is unknown.
 func (c cut) reaches(ctx context.Context) (bool, error) {
 	seen := c.observeAll(ctx, c.clusters())
 	id, err := running(seen, c.step.Payload.Targets)
@@ -129,7 +123,7 @@ func (c cut) reaches(ctx context.Context) (bool, error) {
 	}
 }
 
-// connects tells whether a replica that is cut off can open a connection to one of the others.
+// connects reports whether an isolated replica can open a new connection to a replica on the other side.
 func (c cut) connects(ctx context.Context) (bool, error) {
 	seen, cut := c.observeAll(ctx, c.clusters()), planner.ClustersWith(c.step.Payload.Targets)
 	var others []regions.ReplicaID
@@ -146,7 +140,6 @@ func (c cut) connects(ctx context.Context) (bool, error) {
 	return c.answers(ctx, from, *c.Profile.Hooks.Connects, c.Profile.SeedPort, c.database().host(to))
 }
 
-// running returns the first of the replicas whose pod runs.
 func running(v view, ids []regions.ReplicaID) (regions.ReplicaID, error) {
 	for _, id := range ids {
 		if pod := planner.FindPod(v.states[id.Cluster], id); pod != nil && pod.Running() {
@@ -156,13 +149,13 @@ func running(v view, ids []regions.ReplicaID) (regions.ReplicaID, error) {
 	return regions.ReplicaID{}, errors.New("none of these replicas is running: " + joinReplicas(ids))
 }
 
-// apiServer is where a pod finds the API server of its cluster (kubernetes.io, "Accessing the Kubernetes API from a Pod").
+// The in-cluster address of the API server (kubernetes.io, "Accessing the Kubernetes API from a Pod").
 const (
 	apiServer = "kubernetes.default.svc"
 	apiPort   = 443
 )
 
-// answers runs a hook in a replica and tells whether it succeeded. No answer in time counts as a failure.
+// answers runs a hook in a replica and reports whether it succeeded. A timeout counts as a failure.
 func (c cut) answers(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook, port int, about string) (bool, error) {
 	argv, err := hook.CommandFor(c.database().host(id), port, about)
 	if err != nil {
@@ -180,10 +173,9 @@ func (c cut) answers(ctx context.Context, id regions.ReplicaID, hook kustomize.H
 	return result.Succeeded(hook), nil
 }
 
-// commandNotFound is the exit code for a program that an image lacks.
 const commandNotFound = 127
 
-// over fails if the cut did not last to the end of the drill.
+// over fails if the partition did not last until the end of the drill.
 func (c cut) over(ctx context.Context) error {
 	reached, err := c.reaches(ctx)
 	if err != nil {

@@ -16,12 +16,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// database talks to the database through its replicas, and keeps on record which one it is.
+// database runs the profile's hooks in replicas, and records the database's identity.
 type database struct{ stepBase }
 
-// verifyIdentity fails if a replica belongs to another database than the record says, or than the replica of another
-// cluster. With two databases under one name, quorate cannot know which one is right. A replica that does not tell
-// proves nothing.
+// verifyIdentity fails if a replica reports a different database cluster ID than the state ConfigMap or a replica in another cluster.
+// With two databases under one name, quorate cannot know which is right. Replicas that do not respond are ignored.
 func (d database) verifyIdentity(ctx context.Context, v view) error {
 	if d.Profile.Hooks.ClusterID == nil {
 		return nil
@@ -34,8 +33,8 @@ func (d database) verifyIdentity(ctx context.Context, v view) error {
 	return err
 }
 
-// agreedID asks one replica of every cluster for the database's own ID, and lists those that did not tell. It fails if
-// the answers differ from each other or from the ID on record.
+// agreedID queries one replica of every cluster for the database cluster ID, and lists those that did not respond. It fails if the IDs
+// differ from each other or from the recorded one.
 func (d database) agreedID(ctx context.Context, v view, recorded string) (id string, missing []string, err error) {
 	id, whence := recorded, "the state ConfigMap"
 	for _, t := range d.askIDs(ctx, v) {
@@ -52,13 +51,13 @@ func (d database) agreedID(ctx context.Context, v view, recorded string) (id str
 	return id, missing, nil
 }
 
-// reportedID is the database ID that a replica reports, or what to wait for.
+// reportedID is the ID that a replica reports, or what to wait for.
 type reportedID struct {
 	replica     regions.ReplicaID
 	id, missing string
 }
 
-// askIDs asks one replica of every cluster, all at once.
+// askIDs queries one replica of every cluster in parallel.
 func (d database) askIDs(ctx context.Context, v view) []reportedID {
 	var out []reportedID
 	for _, cluster := range slices.Sorted(maps.Keys(v.states)) {
@@ -73,11 +72,11 @@ func (d database) askIDs(ctx context.Context, v view) []reportedID {
 			return nil
 		})
 	}
-	_ = group.Wait() // each goroutine fills its own slot
+	_ = group.Wait() // the goroutines return no errors
 	return out
 }
 
-// readID asks a replica for the database's own ID. If it does not tell, missing says what to wait for.
+// readID sets missing to what to wait for if the replica reports no ID.
 func (d database) readID(ctx context.Context, id regions.ReplicaID) (clusterID, missing string) {
 	hook := d.Profile.Hooks.ClusterID
 	result, err := d.runHook(ctx, id, *hook)
@@ -91,12 +90,11 @@ func (d database) readID(ctx context.Context, id regions.ReplicaID) (clusterID, 
 	return clusterID, ""
 }
 
-// firstUp is a cluster's first replica that is up.
 func firstUp(state regions.ClusterState) (regions.ReplicaID, bool) {
 	return replicas.FirstUp(state, planner.Expected(state))
 }
 
-// exec runs a command in a replica's container, as argv, with its own deadline.
+// exec runs argv in a replica's container, with its own timeout.
 func (d database) exec(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (answers.Output, error) {
 	return d.client().Run(ctx, id, argv, timeout)
 }
@@ -125,14 +123,14 @@ func (d database) execInPod(ctx context.Context, id regions.ReplicaID, argv []st
 	return result.Output(), err
 }
 
-// dialled is the name by which a command in a replica's own container reaches the replica: the one that the running pod
-// advertises. If the topology gives another name to the next pod, this one may not know it yet.
+// dialled returns the host at which a command in a replica's container reaches that replica. The running pod may not know a new name from
+// the topology yet.
 func (d database) dialled(id regions.ReplicaID) string {
 	v, _ := d.fleet.look()
 	return planner.HostNow(d.Topology, v.states[id.Cluster], id)
 }
 
-// host is a replica's stable name, as hooks use it.
+// host returns the replica's DNS name according to the topology.
 func (d database) host(id regions.ReplicaID) string {
 	return planner.Host(d.Topology, id)
 }
@@ -142,13 +140,13 @@ func firstLine(text string) string {
 	return regions.OneLine(line)
 }
 
-// databaseOf is the database's own ID according to most records.
+// databaseOf returns the database cluster ID in a majority of the state ConfigMaps.
 func databaseOf(v view) (string, error) {
 	return regions.RecordedDatabase(v.all())
 }
 
-// serves tells whether a database may be serving: there is data, or a cluster does not answer. A ready replica proves
-// nothing, since some are ready before there is a database.
+// serves reports whether there is data, or a cluster is unreachable. Readiness proves nothing, since some replicas are ready before the
+// database exists.
 func (d database) serves(ctx context.Context) bool {
 	v := d.observeAll(ctx, d.clusters())
 	return len(v.silent(d.clusters())) > 0 || d.hasData(v)
@@ -158,8 +156,8 @@ func (d database) hasData(v view) bool {
 	return d.plan.Promise.InForce || regions.HoldsData(d.Topology, v.all())
 }
 
-// stillEmpty guards what may be done only before the first initialisation: it fails if another run has installed the
-// database since this plan was made.
+// stillEmpty guards actions that are safe only before the first initialisation. It fails if another run has installed the database since
+// planning.
 func (d database) stillEmpty(ctx context.Context) error {
 	if d.plan.Promise.InForce {
 		return nil
@@ -179,7 +177,7 @@ func (d database) stillEmpty(ctx context.Context) error {
 	})
 }
 
-// record changes the database record in every cluster.
+// record changes the state ConfigMap in every cluster.
 func (d database) record(ctx context.Context, change func(*regions.DatabaseRecord)) error {
 	for _, cluster := range d.clusters() {
 		err := d.Records.Update(ctx, cluster, func(r *regions.Record) error {
@@ -193,7 +191,7 @@ func (d database) record(ctx context.Context, change func(*regions.DatabaseRecor
 	return nil
 }
 
-// readMembership asks a replica which member it is and which one it follows.
+// readMembership returns a replica's own member ID and that of the leader it follows.
 func (d database) readMembership(ctx context.Context, id regions.ReplicaID) (membership, error) {
 	ask := d.Profile.Hooks.Handover.Ask
 	result, err := d.runHook(ctx, id, ask.Hook)

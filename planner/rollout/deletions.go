@@ -44,7 +44,7 @@ func (b stepBase) awaitDeleted(ctx context.Context, refs ...regions.ObjectRef) e
 const nextForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit). Then re-run the " +
 	"command"
 
-// ifOverdue adds the next step to the error of a wait that timed out while all clusters were reachable.
+// ifOverdue adds a hint to the error of a wait that timed out while all clusters were reachable.
 func ifOverdue(err error, next string) error {
 	if _, overdue := errors.AsType[late](err); overdue {
 		return advised{err, next}

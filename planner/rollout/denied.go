@@ -7,11 +7,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ErrDenied is what errors.Is finds if an API server rejected a write because of RBAC, an admission policy or a ResourceQuota. Retrying
+// ErrDenied matches (errors.Is) a write that an API server rejected because of RBAC, an admission policy or a ResourceQuota. Retrying
 // does not help.
 var ErrDenied = errors.New("the API server denied the request")
 
-// advised is an error with its own next step (Stopped.Next).
+// advised is an error with its own advice on what to do next (StoppedError.Next).
 type advised struct {
 	error
 	next string
@@ -19,7 +19,7 @@ type advised struct {
 
 func (a advised) Unwrap() error { return a.error }
 
-// ifDenied adds the next step to the error of a denied write. Other errors keep the advice for their kind.
+// ifDenied adds a hint to the error of a denied write, unless it already has one.
 func ifDenied(err error, next string) error {
 	if _, has := errors.AsType[advised](err); has || !errors.Is(err, ErrDenied) {
 		return err
@@ -27,8 +27,8 @@ func ifDenied(err error, next string) error {
 	return advised{err, next}
 }
 
-// ifRejected adds the next step to the error of a write whose object the API server rejected. The plan's dry run did not see this:
-// it was not permitted, or the cluster has changed since.
+// ifRejected adds a hint to the error of a write whose object the API server rejected. The plan's dry run missed this because it was not
+// permitted, or the cluster has changed since.
 func ifRejected(err error) error {
 	if hint := planner.RejectionHint(err.Error()); hint != "" {
 		return advised{err, regions.OneLine(hint) + "; then re-run the command"}

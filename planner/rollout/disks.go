@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keepsDisks fails if a replica that is about to be taken down would lose its disk with its pod, because somebody has
-// deleted the claim since the plan was made. The view is the one on which the act is decided. A deletion cannot be
-// undone, so there is nothing to wait for.
+// keepsDisks fails if taking a target down would delete its volume, because its PVC was deleted after planning. v is the read that the
+// action is based on. A deletion cannot be undone, so there is nothing to wait for.
 func (b stepBase) keepsDisks(v view, targets []regions.ReplicaID) error {
 	if !b.plan.Promise.InForce || len(targets) == 0 || b.step.Payload.Replaces {
 		return nil
@@ -30,8 +29,8 @@ func (b stepBase) keepsDisks(v view, targets []regions.ReplicaID) error {
 	return nil
 }
 
-// gaveUp tells whether a person's consent still covers everything that would go with a replica: its claims are being
-// deleted, and no volume is known to be deleted with them.
+// gaveUp reports whether the user's approval still covers everything that would be lost with a replica: its PVCs are terminating, and no
+// PV is known to be deleted with them.
 func (stepBase) gaveUp(state regions.ClusterState, id regions.ReplicaID) bool {
 	for _, c := range regions.GoingClaims(state, id) {
 		if !c.Terminating || c.Reclaim != "" && !c.Kept() {
@@ -41,7 +40,7 @@ func (stepBase) gaveUp(state regions.ClusterState, id regions.ReplicaID) bool {
 	return true
 }
 
-// keepingDisks wraps an act that takes the targets down: it checks their disks right before.
+// keepingDisks wraps a disruptive action so that refuseVolumeLoss runs immediately before it.
 func (b stepBase) keepingDisks(targets []regions.ReplicaID, act func(context.Context, view) error) func(context.Context, view) error {
 	return func(ctx context.Context, seen view) error {
 		if err := b.keepsDisks(seen, targets); err != nil {
@@ -51,7 +50,6 @@ func (b stepBase) keepingDisks(targets []regions.ReplicaID, act func(context.Con
 	}
 }
 
-// replaceAction returns the action of a step that makes pods anew.
 func replaceAction(base stepBase) action {
 	if base.step.Payload.LoseDisk {
 		return diskStep{base}
@@ -59,7 +57,7 @@ func replaceAction(base stepBase) action {
 	return replaceStep{base}
 }
 
-// diskStep deletes the pod of the one replica that a person named, so that it starts again with an empty disk.
+// diskStep deletes the pod of a replica that the user named, so that it restarts with an empty volume.
 type diskStep struct{ stepBase }
 
 func (s diskStep) target() regions.ReplicaID { return s.step.Payload.Targets[0] }
@@ -69,11 +67,11 @@ func (s diskStep) perform(ctx context.Context) error {
 		state := seen.states[s.step.Cluster]
 		pod := planner.FindPod(state, s.target())
 		if pod == nil || planner.DiskGoes(state, s.target()) == "" {
-			return nil // it is done: verify waits for the replica
+			return nil // already done; verifyStep waits for the replica
 		}
 		others := downReasons(seen)
 		delete(others, s.target())
-		// checked even if the replica is down already, since its data would go
+		// Check this even if the replica is already down, because its data will be lost.
 		if missing := s.promiseBlocker(seen, others, s.step.Disrupts); len(missing) > 0 {
 			return notYet(missing[0])
 		}
@@ -84,7 +82,6 @@ func (s diskStep) perform(ctx context.Context) error {
 	})
 }
 
-// handOver moves leadership to another replica.
 func (s diskStep) handOver(ctx context.Context, seen view) error {
 	if s.Profile.Hooks.Handover == nil {
 		return nil

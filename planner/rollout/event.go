@@ -10,21 +10,21 @@ import (
 // EventType is the kind of an event.
 type EventType string
 
-// The events of a run, for people and machines.
+// The types of events that a run emits.
 const (
 	EventRunStart  EventType = "run_start"
 	EventStepStart EventType = "step_start"
-	EventStepWait  EventType = "step_wait" // what a step waits for, when it changes, and every 30 s
+	EventStepWait  EventType = "step_wait" // what a step waits for; sent on every change and every 30 s
 	EventStepDone  EventType = "step_done"
-	EventStepSkip  EventType = "step_skip" // it was done already
+	EventStepSkip  EventType = "step_skip" // the step was already done
 	EventStepFail  EventType = "step_fail"
-	EventFault     EventType = "fault" // replicas are taken away on purpose from now on
+	EventFault     EventType = "fault" // replicas are deliberately disrupted from now on
 	EventNote      EventType = "note"
-	EventHealth    EventType = "health" // the picture of the replicas, when it changes
+	EventHealth    EventType = "health" // the health of the replicas has changed
 	EventRunEnd    EventType = "run_end"
 )
 
-// Event is one thing that happened in a run.
+// Event reports the progress of a run.
 type Event struct {
 	Time    time.Time     `json:"time"`
 	Type    EventType     `json:"type"`
@@ -32,62 +32,60 @@ type Event struct {
 	Step    string        `json:"step,omitempty"`
 	Kind    string        `json:"kind,omitempty"`
 	Cluster string        `json:"cluster,omitempty"`
-	Number  int           `json:"number,omitempty"` // the step's place, from 1
+	Number  int           `json:"number,omitempty"` // the step's position, from 1
 	Total   int           `json:"total,omitempty"`
 	Message string        `json:"message,omitempty"`
-	Elapsed time.Duration `json:"elapsed_ns,omitempty"` // since the step began; of run_end: since the run began
-	Health  *Health       `json:"health,omitempty"`     // of a health event
-	Awaits  Awaited       `json:"awaits,omitempty"`     // of a step_wait for people or the time of day
-	// Until is when a step_wait for a cluster that does not answer gives up, and the run ends.
+	Elapsed time.Duration `json:"elapsed_ns,omitempty"` // since the step began or, for run_end, the run
+	Health  *Health       `json:"health,omitempty"`     // set for health events
+	Awaits  Awaited       `json:"awaits,omitempty"`     // set for a step_wait on a user or a maintenance window
+	// Until is when a step_wait for an unreachable cluster times out and stops the run.
 	Until time.Time `json:"until,omitzero"`
-	// Without tells whether the same command, given again now, would go on without that cluster.
+	// Without reports whether re-running the command now would continue without that cluster.
 	Without bool `json:"without,omitempty"`
 }
 
-// Awaited is what a step waits for that no cluster can bring: people, or the time of day.
+// Awaited is what a step waits for other than the clusters: a user or a maintenance window.
 type Awaited = planner.Awaited
 
-// What a step can wait for besides clusters.
+// The reasons for which a step can wait.
 const (
-	AwaitsResume   = planner.AwaitResume   // of a paused run: `quorate resume`
-	AwaitsApproval = planner.AwaitApproval // in a region of rollout.approve: `quorate approve REGION`
-	AwaitsWindow   = planner.AwaitWindow   // the next one of rollout.windows
+	AwaitsResume   = planner.AwaitResume   // the deployment is paused: `quorate resume`
+	AwaitsApproval = planner.AwaitApproval // the region is in rollout.approve: `quorate approve REGION`
+	AwaitsWindow   = planner.AwaitWindow   // the next window in rollout.windows
 )
 
-// Health is the picture of all replicas at one moment, according to what the clusters say about their pods. It is for
-// readers: no step decides by it.
+// Health is the status of all replicas at one moment, according to their pods. It is informational: no step depends on it.
 type Health struct {
-	Replicas []ReplicaHealth  `json:"replicas"`         // of the topology and those that leave, in rollout order
-	Silent   []string         `json:"silent,omitempty"` // clusters that do not answer, sorted
-	Exposure regions.Exposure `json:"exposure"`         // what could fail safely now
-	// Unsure says that Exposure is based only on which replicas are ready: the database has not confirmed yet that
-	// they have all copies of its data.
+	Replicas []ReplicaHealth  `json:"replicas"`         // including those being removed, in rollout order
+	Silent   []string         `json:"silent,omitempty"` // unreachable clusters, sorted
+	Exposure regions.Exposure `json:"exposure"`         // the current fault tolerance
+	// Unsure means that Exposure is based only on readiness: the database has not confirmed full replication yet.
 	Unsure bool `json:"unsure,omitempty"`
 }
 
-// ReplicaHealth is one replica.
+// ReplicaHealth is the status of one replica.
 type ReplicaHealth struct {
 	ID     regions.ReplicaID `json:"id"`
 	Region string            `json:"region"`
 	State  ReplicaState      `json:"state"`
-	// Updated tells whether its pod is at the newest template of its StatefulSet.
+	// Updated reports whether the pod runs the newest template of its StatefulSet.
 	Updated bool   `json:"updated"`
 	Why     string `json:"why,omitempty"` // why it does not serve
 }
 
-// ReplicaState is the state of a replica, in a word.
+// ReplicaState summarises the status of a replica.
 type ReplicaState string
 
 // The states of a replica.
 const (
 	ReplicaServing  ReplicaState = "serving"
-	ReplicaStarting ReplicaState = "starting" // its pod exists and is on its way
+	ReplicaStarting ReplicaState = "starting" // its pod exists but is not ready yet
 	ReplicaStopping ReplicaState = "stopping" // its pod is terminating
-	ReplicaLeaving  ReplicaState = "leaving"  // the run takes it out for good; it may be ready or not
-	ReplicaFailing  ReplicaState = "failing"  // its pod does not start by itself
+	ReplicaLeaving  ReplicaState = "leaving"  // the run is removing it; it may still be ready
+	ReplicaFailing  ReplicaState = "failing"  // its pod cannot start
 	ReplicaAbsent   ReplicaState = "absent"   // it has no pod
-	ReplicaUnseen   ReplicaState = "unseen"   // its cluster does not answer
+	ReplicaUnseen   ReplicaState = "unseen"   // its cluster is unreachable
 )
 
-// heartbeat is how often a wait repeats what it waits for, unless Work.Heartbeat says otherwise.
+// heartbeat is how often a wait repeats its message unless RunConfig.Heartbeat is set.
 const heartbeat = 30 * time.Second

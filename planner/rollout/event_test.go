@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Every word that an event may have as its type, or a replica as its state, is on the reference's page.
+// Every event type, replica state and wait reason must be on the reference page.
 func TestEventsAreDocumented(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/reference/events.md")

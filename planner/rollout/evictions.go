@@ -13,21 +13,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// noEvictions is how evictions are refused in the other clusters while a step takes a replica down. A
-// PodDisruptionBudget counts only the pods of its own cluster, so a drain elsewhere would take a second replica.
+// noEvictions tracks the block on evictions in the other clusters while a step takes a replica down. A PodDisruptionBudget counts only
+// the pods of its own cluster, so a drain elsewhere could take down a second replica.
 type noEvictions struct {
 	mu    sync.Mutex
-	until string                // the step after which they are allowed again; empty: none are refused
-	stop  func(context.Context) // allows them again
-	told  map[string]bool       // clusters whose failure was already noted
+	until string                // the step after which the block is released; empty if there is no block
+	stop  func(context.Context) // releases the block
+	told  map[string]bool       // clusters whose failure was already reported
 }
 
-// evictionRenewal is how often the refusal is renewed. Clusters forget it after two minutes, so a request or two may
-// fail.
+// evictionRenewal leaves room for a few failed renewals, since a block expires after two minutes.
 const evictionRenewal = 30 * time.Second
 
-// refusesEvictions tells whether evictions have to be refused for an act: it takes replicas down, and other clusters
-// have replicas too.
+// refusesEvictions reports whether an action takes down replicas of an initialised database that spans other clusters.
 func (g guard) refusesEvictions(targets []regions.ReplicaID) bool {
 	return len(targets) > 0 && g.plan.Promise.InForce && len(g.elsewhere()) > 0
 }
@@ -36,8 +34,8 @@ func (b stepBase) elsewhere() []string {
 	return slices.DeleteFunc(b.clusters(), func(cluster string) bool { return cluster == b.step.Cluster })
 }
 
-// keepRefusingEvictions has evictions refused in the other clusters until the step and the gate after it have ended, or
-// until releaseEvictions. It lists the evictions that were allowed before. A failure is noted and stops nothing.
+// keepRefusingEvictions blocks evictions in the other clusters until the step and its health check have finished, or until
+// releaseEvictionBlock. It lists the evictions that are already in progress. A failure is only reported.
 func (b stepBase) keepRefusingEvictions(ctx context.Context) []string {
 	clusters := b.elsewhere()
 	leaving := b.refuseEvictions(ctx, clusters)
@@ -49,7 +47,7 @@ func (b stepBase) keepRefusingEvictions(ctx context.Context) []string {
 	return leaving
 }
 
-// renewEvictions renews the refusal, even after ctx has ended, until the returned function allows evictions again.
+// renewEvictions renews the block, even after ctx is cancelled, until the returned function releases it.
 func (x *execution) renewEvictions(ctx context.Context, clusters []string) func(context.Context) {
 	renewing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	group := x.Clock.Group()
@@ -61,7 +59,7 @@ func (x *execution) renewEvictions(ctx context.Context, clusters []string) func(
 	})
 	return func(ctx context.Context) {
 		cancel()
-		_ = group.Wait() // failures are noted
+		_ = group.Wait() // failures are reported as events
 		x.allowEvictions(ctx, clusters)
 	}
 }
@@ -73,7 +71,7 @@ func (x *execution) refuseEvictions(ctx context.Context, clusters []string) (lea
 	for i, cluster := range clusters {
 		group.Go(func() error { allowed[i], errs[i] = x.Evictions.Hold(ctx, cluster); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // errors are in errs
 	if ctx.Err() == nil {
 		x.tellEvictions("cannot block pod evictions in %s while replicas in other clusters are updated. Do not drain nodes in the "+
 			"affected clusters until this run finishes. Cause: %s", clusters, errs)
@@ -84,7 +82,7 @@ func (x *execution) refuseEvictions(ctx context.Context, clusters []string) (lea
 	return leaving
 }
 
-// allowEvictions allows evictions again, even if the run was aborted.
+// allowEvictions runs even if the run was aborted.
 func (x *execution) allowEvictions(ctx context.Context, clusters []string) {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), x.LeaseTTL/3)
 	defer cancel()
@@ -93,11 +91,11 @@ func (x *execution) allowEvictions(ctx context.Context, clusters []string) {
 	for i, cluster := range clusters {
 		group.Go(func() error { errs[i] = x.Evictions.Release(ctx, cluster); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // errors are in errs
 	x.tellEvictions("cannot unblock pod evictions in %s (evictions stay blocked for up to two more minutes): %s", clusters, errs)
 }
 
-// tellEvictions notes the clusters where this failed, each once in a run, and the reason of the first.
+// tellEvictions reports each failing cluster once per run, with the reason of the first.
 func (x *execution) tellEvictions(format string, clusters []string, errs []error) {
 	failed := map[string]error{}
 	x.noEvictions.mu.Lock()
@@ -112,7 +110,7 @@ func (x *execution) tellEvictions(format string, clusters []string, errs []error
 	}
 }
 
-// releaseEvictions allows evictions again, if they are refused.
+// releaseEvictions does nothing if evictions are not blocked.
 func (x *execution) releaseEvictions(ctx context.Context) {
 	x.noEvictions.mu.Lock()
 	stop := x.noEvictions.stop
@@ -123,7 +121,7 @@ func (x *execution) releaseEvictions(ctx context.Context) {
 	}
 }
 
-// evictionsAfter allows evictions again after the step for which they were refused, or after the gate that follows it.
+// evictionsAfter releases the block after the step that holds it, or passes it to the health check that follows.
 func (x *execution) evictionsAfter(ctx context.Context, s planner.Step, err error) {
 	x.noEvictions.mu.Lock()
 	ends := x.noEvictions.until == s.ID
@@ -136,7 +134,7 @@ func (x *execution) evictionsAfter(ctx context.Context, s planner.Step, err erro
 	}
 }
 
-// gateAfter returns the step after this one that checks the database's health, or brings back what a drill took away.
+// gateAfter returns the step after s that checks database health or reverts a drill, or "".
 func gateAfter(p *planner.Plan, s planner.Step) string {
 	for _, next := range p.Steps {
 		if t := next.Traits(); (t.Gate || t.BringsBack) && slices.Contains(next.Needs, s.ID) {

@@ -10,16 +10,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// excused are the replicas that the run is about to let in, take out or replace. They may be down, and the database may lack them:
-// nothing waits for them but their own steps.
+// excused is the set of replicas that the run is about to add, remove or replace. They may be down or missing from the database, and only
+// their own steps wait for them.
 type excused struct {
 	mu    sync.Mutex
-	steps map[regions.ReplicaID][]string // those that have not ended
-	later map[regions.ReplicaID][]string // the same for replicas that are replaced after another one or leave last, until their turn comes
-	leave regions.Departures             // for the picture
+	steps map[regions.ReplicaID][]string // the unfinished steps of each replica
+	later map[regions.ReplicaID][]string // the same for replicas that are replaced later or removed last, until their turn
+	leave regions.Departures             // for health events
 }
 
-// expect notes the steps of a plan.
 func (e *excused) expect(plan *planner.Plan) {
 	e.steps, e.later, e.leave = map[regions.ReplicaID][]string{}, map[regions.ReplicaID][]string{}, departuresOf(plan)
 	for _, s := range plan.Steps {
@@ -36,7 +35,6 @@ func (e *excused) expect(plan *planner.Plan) {
 	}
 }
 
-// begins notes that a step is about to run.
 func (e *excused) begins(s planner.Step) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -48,7 +46,6 @@ func (e *excused) begins(s planner.Step) {
 	}
 }
 
-// ended notes that a step is done.
 func (e *excused) ended(s planner.Step) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -59,19 +56,18 @@ func (e *excused) ended(s planner.Step) {
 		if t := s.Traits(); t.Removes {
 			e.leave[id] = true
 		} else if t.Replicas == planner.Adds {
-			delete(e.leave, id) // a new one has its name
+			delete(e.leave, id) // a new replica reuses the name
 		}
 	}
 }
 
-// departures returns the replicas that the run takes out, and how far they are.
+// departures maps each replica that the run removes to whether its removal has finished.
 func (e *excused) departures() regions.Departures {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return maps.Clone(e.leave)
 }
 
-// departuresOf returns those of a plan that has not begun.
 func departuresOf(plan *planner.Plan) regions.Departures {
 	out := regions.Departures{}
 	for _, id := range plan.Removed() {
@@ -86,30 +82,28 @@ func (e *excused) has(id regions.ReplicaID) bool {
 	return len(e.steps[id]) > 0
 }
 
-// all returns them, sorted.
 func (e *excused) all() []regions.ReplicaID {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.SortedFunc(maps.Keys(e.steps), regions.ReplicaID.Compare)
 }
 
-// without takes them out of what is wrong with replicas.
+// without deletes the replicas in the set from problems, and returns it.
 func (e *excused) without(wrong map[regions.ReplicaID]string) map[regions.ReplicaID]string {
 	maps.DeleteFunc(wrong, func(id regions.ReplicaID, _ string) bool { return e.has(id) })
 	return wrong
 }
 
-// counted returns the expected replicas of a cluster that are not excused.
+// counted returns a cluster's expected replicas that are not in the set.
 func (e *excused) counted(state regions.ClusterState) []regions.ReplicaID {
 	return slices.DeleteFunc(planner.Expected(state), e.has)
 }
 
-// firstUp returns the first of those that is up.
 func (e *excused) firstUp(state regions.ClusterState) (regions.ReplicaID, bool) {
 	return replicas.FirstUp(state, e.counted(state))
 }
 
-// restarts is the function of that name for the replicas that are not excused.
+// restarts is podInstances without the replicas in the set.
 func (e *excused) restarts(v view) []service {
 	return slices.DeleteFunc(restarts(v), func(s service) bool { return e.has(s.replica) })
 }

@@ -9,15 +9,13 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// outcome is how a step ended.
 type outcome struct {
 	id  string
 	err error
 }
 
-// execute runs the steps as a graph: each starts as soon as all steps that it needs are done. Disruptive steps need one
-// another in a line, so no two ever overlap. After a failure, or when asked to stop, nothing new begins, and what is
-// under way runs to its end.
+// execute starts each step as soon as its dependencies are done. Disruptive steps form a single chain, so they never overlap. After a
+// failure or a stop request, no new step starts and the running ones finish.
 func (x *execution) execute(ctx context.Context) error {
 	done := map[string]bool{}
 	started := map[string]bool{}
@@ -65,7 +63,7 @@ func (x *execution) stopping(ctx context.Context) bool {
 	}
 }
 
-// ready are the steps that have not begun and whose needs are all done, in the plan's order.
+// ready returns the unstarted steps whose dependencies are done, in plan order.
 func ready(steps []planner.Step, done, started map[string]bool) []planner.Step {
 	var out []planner.Step
 	for _, s := range steps {
@@ -83,14 +81,14 @@ func ready(steps []planner.Step, done, started map[string]bool) []planner.Step {
 	return out
 }
 
-// action is how steps of one kind are run.
+// action implements one kind of step.
 type action interface {
-	// satisfied tells whether the step is done already, and why. If its cluster cannot be seen, it is not: performing
-	// the step waits for the cluster.
+	// satisfied reports whether the step can be skipped, and why. It returns false if the cluster is unreachable, so that performStep
+	// waits for it.
 	satisfied(ctx context.Context) (bool, string)
-	// perform guards, journals its intent and acts; on return the write is acknowledged.
+	// perform runs the guard, journals the intent and acts. When it returns, the write is acknowledged.
 	perform(ctx context.Context) error
-	// verify waits until the clusters show that the step has had its effect.
+	// verify waits until the clusters show the step's effect.
 	verify(ctx context.Context) error
 }
 
@@ -108,7 +106,7 @@ func (x *execution) step(ctx context.Context, s planner.Step) error {
 	x.emit(x.stepEvent(EventStepStart, s, s.Summary))
 	x.told.begins(ctx, s)
 	err = a.perform(ctx)
-	x.told.begun(s.ID) // even if it gave up before it acted
+	x.told.begun(s.ID) // even if the step failed before it acted
 	if err == nil {
 		err = a.verify(ctx)
 	}
@@ -126,7 +124,6 @@ func (x *execution) step(ctx context.Context, s planner.Step) error {
 	return errors.Join(err, x.Journal.Append(entry))
 }
 
-// partitionAction returns the action of a step that moves a partition.
 func partitionAction(base stepBase) action {
 	switch {
 	case base.step.Payload.Ordinal != nil:

@@ -12,32 +12,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Faults breaks things for a drill. What it breaks in a cluster ends there by itself unless it is renewed.
+// Faults injects the failures of a drill. A failure expires in its cluster unless it is renewed.
 type Faults interface {
-	// Begin starts a fault, and returns once it has had its effect. Calling it again while the fault lasts does nothing
-	// more.
+	// Begin injects a fault and returns once it is in effect. It is idempotent while the fault lasts.
 	Begin(ctx context.Context, cluster string, fault planner.Fault, replicas []regions.ReplicaID) error
-	// Cut disconnects the replicas of a cluster from the pods in the address ranges beyond, or from what the fault says.
-	// Whether that has an effect depends on the cluster's network.
+	// Cut blocks traffic between a cluster's replicas and the given address ranges, or the dependency that the fault names. The effect
+	// depends on the cluster's network plugin.
 	Cut(ctx context.Context, cluster string, fault planner.Fault, beyond []string) error
-	// Renew puts off the moment at which the cluster ends the fault by itself.
+	// Renew postpones the expiry of the fault.
 	Renew(ctx context.Context, cluster string) error
-	// End ends the fault. It is no error if that is over already.
+	// End reverts the fault. It succeeds if the fault is already over.
 	End(ctx context.Context, cluster string) error
 }
 
-// faultRenewal is how often a fault is renewed. The clusters wait for three renewals.
+// faultRenewal is a third of the time after which a fault expires.
 const faultRenewal = 20 * time.Second
 
-// broken is what a drill has broken.
+// broken tracks the failures that a drill has injected.
 type broken struct {
 	mu       sync.Mutex
-	clusters []string // where something is broken, or may be
-	stop     func()   // ends the renewal
+	clusters []string // clusters that have, or may have, a fault
+	stop     func()   // stops the renewal
 }
 
-// startFaultRenewal notes the clusters before anything is broken there, so that the end of the run mends it in any case, and keeps
-// the fault renewed.
+// startFaultRenewal registers the clusters before a fault is injected, so that the run always reverts it, and starts renewing the fault.
 func (x *execution) startFaultRenewal(ctx context.Context, clusters []string) {
 	renewing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	group := x.Clock.Group()
@@ -51,17 +49,17 @@ func (x *execution) startFaultRenewal(ctx context.Context, clusters []string) {
 	x.broken.mu.Lock()
 	defer x.broken.mu.Unlock()
 	x.broken.clusters = clusters
-	x.broken.stop = func() { cancel(); _ = group.Wait() } // what fails is noted
+	x.broken.stop = func() { cancel(); _ = group.Wait() } // failures are reported as events
 }
 
-// inEach does something in several clusters at once. It notes and returns those where that failed.
+// inEach calls do for all clusters in parallel. It reports and returns those for which it failed.
 func (x *execution) inEach(ctx context.Context, clusters []string, what string, do func(context.Context, string) error) (failed []string) {
 	errs := make([]error, len(clusters))
 	group := x.Clock.Group()
 	for i, cluster := range clusters {
 		group.Go(func() error { errs[i] = do(ctx, cluster); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // errors are in errs
 	for i, cluster := range clusters {
 		if errs[i] == nil {
 			continue
@@ -76,7 +74,7 @@ func (x *execution) inEach(ctx context.Context, clusters []string, what string, 
 	return failed
 }
 
-// revertFaults ends everything that is broken. It returns the clusters where that failed; there the faults end by themselves.
+// revertFaults returns the clusters in which the revert failed. Their faults expire automatically.
 func (x *execution) revertFaults(ctx context.Context) []string {
 	x.broken.mu.Lock()
 	clusters, stop := x.broken.clusters, x.broken.stop
@@ -95,17 +93,17 @@ func (x *execution) revertFaults(ctx context.Context) []string {
 	return left
 }
 
-// revertFaultsOnExit ends what the run left broken, even if the run was aborted.
+// revertFaultsOnExit runs even if the run was aborted.
 func (x *execution) revertFaultsOnExit(ctx context.Context) {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), x.LeaseTTL)
 	defer cancel()
 	x.revertFaults(ctx)
 }
 
-// faultStep breaks something, and leaves it so for a while.
+// faultStep injects a failure and keeps it in place for the drill's duration.
 type faultStep struct{ stepBase }
 
-// perform looks at everything once more: what was well when the plan was made may have failed by itself since.
+// perform re-checks all clusters first, because something may have failed since planning.
 func (f faultStep) perform(ctx context.Context) error {
 	return f.waits().poll(ctx, wait{
 		clusters: f.clusters(), deadline: f.timeout(), recheck: guardRecheck,
@@ -136,20 +134,20 @@ func (f faultStep) strike(ctx context.Context, seen view) error {
 	targets := f.step.Payload.Targets
 	clusters := planner.ClustersWith(targets)
 	f.startFaultRenewal(ctx, clusters)
-	f.emit(f.stepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements count from here
+	f.emit(f.stepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements start here
 	return f.each(clusters, func(cluster string) error {
 		return f.Faults.Begin(ctx, cluster, f.step.Payload.Fault, in(cluster, targets))
 	})
 }
 
-// each does something in several clusters at once. A failure in one does not stop the others.
+// each calls do for all clusters in parallel. One failure does not stop the others.
 func (f faultStep) each(clusters []string, do func(cluster string) error) error {
 	errs := make([]error, len(clusters))
 	group := f.Clock.Group()
 	for i, cluster := range clusters {
 		group.Go(func() error { errs[i] = do(cluster); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // errors are in errs
 	return errors.Join(errs...)
 }
 
@@ -157,8 +155,8 @@ func in(cluster string, ids []regions.ReplicaID) []regions.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id regions.ReplicaID) bool { return id.Cluster != cluster })
 }
 
-// verify lets the failure last. It ends early if somebody asks for that, or if other replicas go down meanwhile: that
-// would no longer be a drill.
+// verify waits for the drill's duration. It returns early on a stop request, and fails if replicas that the drill does not target go
+// down.
 func (f faultStep) verify(ctx context.Context) error {
 	if f.step.Payload.Duration == "" {
 		return nil
@@ -179,7 +177,7 @@ func (f faultStep) verify(ctx context.Context) error {
 				return nil, cut{f}.over(ctx)
 			case left() == 0, f.stopping(ctx):
 				return nil, nil
-			case !cuts && len(f.back(v)) > 0: // or the watch does not show yet that they went
+			case !cuts && len(f.back(v)) > 0: // the watch may be stale, so read again
 				if back := f.back(f.observeAll(ctx, f.clusters())); len(back) > 0 {
 					return nil, fmt.Errorf("the injected failure ended early because quorate did not renew it in time; these replicas "+
 						"are serving again: %s", joinReplicas(back))
@@ -190,7 +188,6 @@ func (f faultStep) verify(ctx context.Context) error {
 	})
 }
 
-// back are the replicas of the drill that serve.
 func (f faultStep) back(v view) []regions.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(f.step.Payload.Targets), func(id regions.ReplicaID) bool {
 		pod := planner.FindPod(v.states[id.Cluster], id)
@@ -202,8 +199,7 @@ func endsEarly(fallen []regions.ReplicaID) error {
 	return fmt.Errorf("the drill was aborted because replicas that it did not target went down: %s", joinReplicas(fallen))
 }
 
-// fallen lists the replicas outside the drill whose pods are gone or terminating. A pod that exists but is not ready
-// may well be an effect of the drill.
+// fallen returns the other replicas whose pods are missing or terminating. A pod that is merely unready may be an effect of the drill.
 func (f faultStep) fallen(v view) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range v.all() {
@@ -217,7 +213,7 @@ func (f faultStep) fallen(v view) []regions.ReplicaID {
 	return out
 }
 
-// healStep ends the failure, and waits until all replicas are back.
+// healStep reverts the failure and waits until all targets have recovered.
 type healStep struct{ stepBase }
 
 func (h healStep) perform(ctx context.Context) error {

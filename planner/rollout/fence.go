@@ -11,27 +11,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Fence keeps runs apart where Leases alone would not: a process that was delayed, or whose clock is slow, may write
-// after its Leases have expired.
+// Fence separates runs where Leases alone cannot: a delayed process, or one with a slow clock, may write after its Leases have expired.
 type Fence interface {
-	// Term reads the term in the Lease of a cluster, which the holder must have.
+	// Term reads the term from a cluster's Lease, which holder must hold.
 	Term(ctx context.Context, cluster, holder string) (regions.Term, error)
 	// SetTerm writes a term into that Lease.
 	SetTerm(ctx context.Context, cluster, holder string, term regions.Term) error
-	// Mark gives a StatefulSet the epoch of this run and a new resourceVersion. It fails if a later run has marked the
-	// set.
+	// Mark annotates a StatefulSet with the run's epoch, which changes its resourceVersion. It fails if a later run has marked it.
 	Mark(ctx context.Context, cluster, pool string, epoch int) error
 }
 
-// ErrNoMajority is the error of a run that does not have the Leases of most voting clusters.
+// ErrNoMajority is the error of a run that does not hold the Leases of a majority of the lock quorum.
 var ErrNoMajority = errors.New("to hold the deployment lock, quorate must hold a Lease in a majority of regions")
 
-// convene finds out which clusters decide who runs, and takes the next epoch once this run has the Leases of most of
-// them. From then on, what an earlier run decides on an older picture fails.
+// convene determines the lock quorum, and takes the next epoch if this run holds a majority of its Leases. From then on, an earlier run's
+// writes that are based on older reads fail.
 //
-// Runs may die while they tell the clusters, so the order matters, as in Paxos: first most clusters learn the epoch,
-// then which electorate stands, then each move to another one (regions.Electorate), which most must know before the
-// next. TestNoTwoMajorities checks that order.
+// A run may crash between any two writes, so the order matters, as in Paxos: a majority first stores the epoch, then the current quorum,
+// then each reconfiguration ([regions.Electorate]) before the next. TestNoTwoMajorities checks this order.
 func (x *execution) convene(ctx context.Context, having []string) error {
 	if x.Fence == nil {
 		x.lock.elect(regions.Standing{Electorate: regions.Electorate{Voters: having}}, 0)
@@ -40,7 +37,7 @@ func (x *execution) convene(ctx context.Context, having []string) error {
 	return convention{x, having}.convene(ctx)
 }
 
-// convention is a run that has the Leases of some clusters, and asks whether they are most of those that decide.
+// convention checks whether the Leases that a run holds are a majority of the lock quorum.
 type convention struct {
 	*execution
 	having []string
@@ -72,8 +69,8 @@ func (c convention) convene(ctx context.Context) error {
 	return c.markSets(ctx, epoch)
 }
 
-// move names the present electorate anew, and then moves step by step to the voters that the topology wants, as long as
-// this run has the Leases of most voters of each.
+// move rewrites the current quorum under the new epoch, and then moves it step by step to the topology's voters, as long as this run
+// holds a majority of each configuration.
 func (c convention) move(ctx context.Context, now regions.Electorate, epoch int) (regions.Electorate, error) {
 	for next, done := now, false; !done && c.carried(regions.Standing{Electorate: next}, c.having); {
 		now = next
@@ -82,13 +79,13 @@ func (c convention) move(ctx context.Context, now regions.Electorate, epoch int)
 			return regions.Term{Epoch: epoch, Electorate: now}
 		})
 		if err != nil || len(c.givenUp()) > 0 {
-			return now, err // less than a majority may run this once, but not change who decides
+			return now, err // with excluded regions, a run may proceed but not change the quorum
 		}
 	}
 	return now, nil
 }
 
-// noMajority says of which voters this run has too few Leases, and whether a single cluster alone names them as voters.
+// noMajority names the voters, and says if only one cluster has recorded them.
 func (c convention) noMajority(standing regions.Standing) error {
 	decides := c.deciding(standing)
 	lacking, alone := decides.Lacking(c.has), ""
@@ -101,7 +98,7 @@ func (c convention) noMajority(standing regions.Standing) error {
 
 func (c convention) has(cluster string) bool { return slices.Contains(c.having, cluster) }
 
-// readTerms reads the terms in the Leases that this run has, and returns the epoch that the run takes.
+// readTerms reads the terms from the held Leases, and returns the epoch for this run.
 func (c convention) readTerms(ctx context.Context) (map[string]regions.Term, int, error) {
 	terms := make([]regions.Term, len(c.having))
 	group, ctx := c.Clock.GroupWithContext(ctx)
@@ -122,13 +119,13 @@ func (c convention) readTerms(ctx context.Context) (map[string]regions.Term, int
 	return known, max(c.Work.Term.Epoch, regions.LatestEpoch(epochs)) + 1, nil
 }
 
-// deciding is the electorate without the regions that people gave up for this run.
+// deciding returns the quorum without the regions that the user excluded.
 func (c convention) deciding(e regions.Standing) regions.Standing {
 	return e.Without(planner.ClustersOf(c.Topology, c.givenUp()))
 }
 
-// givenUp returns the regions whose votes the run does without. One that only takes lost clusters out needs a majority like any other, so
-// that it can take their votes away: afterwards nobody could name them any more.
+// givenUp returns the regions whose votes the run ignores. A run that only removes lost clusters needs a regular majority so that it can
+// revoke their votes, because they cannot be named afterwards.
 func (c convention) givenUp() []string {
 	if len(c.plan.Untouched()) > 0 && len(c.plan.Away()) == 0 {
 		return nil
@@ -140,14 +137,14 @@ func (c convention) carried(e regions.Standing, having []string) bool {
 	return c.deciding(e).Carries(func(cluster string) bool { return slices.Contains(having, cluster) })
 }
 
-// tellTerms writes a term into each Lease that this run has. It fails unless most of those that decide take it.
+// tellTerms writes a term into each held Lease. It fails unless a majority of the quorum accepts it.
 func (c convention) tellTerms(ctx context.Context, decide regions.Standing, term func(cluster string) regions.Term) error {
 	errs := make([]error, len(c.having))
 	group := c.Clock.Group()
 	for i, cluster := range c.having {
 		group.Go(func() error { errs[i] = c.Fence.SetTerm(ctx, cluster, c.Run, term(cluster)); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // errors are in errs
 	var took []string
 	for i, cluster := range c.having {
 		if errs[i] == nil {
@@ -160,7 +157,7 @@ func (c convention) tellTerms(ctx context.Context, decide regions.Standing, term
 	return nil
 }
 
-// markSets marks every StatefulSet that the run may touch, before it looks at any.
+// markSets marks every StatefulSet that the run may change, before it reads any.
 func (c convention) markSets(ctx context.Context, epoch int) error {
 	if !slices.ContainsFunc(c.plan.Steps, touchesSets) {
 		return nil
@@ -185,7 +182,7 @@ func touchesSets(s planner.Step) bool {
 	return s.Payload.Pool != "" || slices.ContainsFunc(s.Payload.Objects, func(ref regions.ObjectRef) bool { return ref.Is("StatefulSet") })
 }
 
-// overtaken ends the run if a StatefulSet has the mark of a later run.
+// overtaken gives up the lock if a StatefulSet has the epoch of a later run.
 func (l *lock) overtaken(v view) {
 	if l.epoch() == 0 {
 		return

@@ -12,27 +12,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fleet is the live picture of all clusters, fed by watches.
+// fleet holds the latest watched state of all clusters.
 type fleet struct {
 	mu      sync.Mutex
-	newest  view          // others may be reading it: see lent
-	lent    bool          // somebody reads the newest picture, so the next change must replace it
+	newest  view
+	lent    bool          // a reader has newest, so the next update must copy it
 	changed chan struct{} // closed and replaced on every change
 	outages outages
 }
 
-// view is one look at all clusters.
+// view is the state of all clusters, from one round of reads or from the watches.
 type view struct {
 	states map[string]regions.ClusterState
-	errs   map[string]error       // clusters that did not answer, or lost their watch
-	sorted []regions.ClusterState // the states by the clusters' names; nil: not sorted yet
+	errs   map[string]error       // clusters that were unreachable or lost their watch
+	sorted []regions.ClusterState // the states by cluster name; nil until they are sorted
 }
 
 func newFleet() *fleet {
 	return &fleet{newest: emptyView(), changed: make(chan struct{}), outages: outages{first: map[string]outage{}}}
 }
 
-// follow starts a watch of every cluster; the returned function waits for their end.
+// follow watches every cluster. The returned function waits until the watches have stopped.
 func (f *fleet) follow(ctx context.Context, ports Ports, clusters []string) func() {
 	group := ports.Clock.Group()
 	for _, cluster := range clusters {
@@ -47,7 +47,7 @@ func (f *fleet) follow(ctx context.Context, ports Ports, clusters []string) func
 			}
 		})
 	}
-	return func() { _ = group.Wait() } // watches end without errors
+	return func() { _ = group.Wait() } // watches return no errors
 }
 
 func (f *fleet) update(cluster string, s Snapshot, now time.Time) {
@@ -65,13 +65,13 @@ func (f *fleet) update(cluster string, s Snapshot, now time.Time) {
 	f.wake()
 }
 
-// wake makes all waits look again. The caller has locked mu.
+// wake makes all waits re-evaluate their condition. The caller must hold mu.
 func (f *fleet) wake() {
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
 
-// wakeAtStop makes all waits look again once somebody asks to stop, since some can end then.
+// wakeAtStop wakes all waits on a stop request, since some of them may then return.
 func (x *execution) wakeAtStop(ctx context.Context) {
 	for !x.stopping(ctx) {
 		x.Clock.Wait(ctx, x.Stop, time.Hour)
@@ -81,7 +81,7 @@ func (x *execution) wakeAtStop(ctx context.Context) {
 	x.fleet.wake()
 }
 
-// look is the newest picture, and a channel that is closed when there is a newer one.
+// look also returns a channel that is closed at the next change.
 func (f *fleet) look() (view, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -91,7 +91,7 @@ func (f *fleet) look() (view, <-chan struct{}) {
 	return f.newest, f.changed
 }
 
-// observeAll reads every cluster now, all at once and consistently. If one fails, the others are still read.
+// observeAll reads all clusters consistently and in parallel. One failure does not stop the other reads.
 func (p Ports) observeAll(ctx context.Context, clusters []string) view {
 	states := make([]regions.ClusterState, len(clusters))
 	errs := make([]error, len(clusters))
@@ -102,7 +102,7 @@ func (p Ports) observeAll(ctx context.Context, clusters []string) view {
 			return nil
 		})
 	}
-	_ = group.Wait() // each goroutine fills its own slot
+	_ = group.Wait() // errors are in errs
 	v := view{states: make(map[string]regions.ClusterState, len(clusters)), errs: map[string]error{}}
 	for i, cluster := range clusters {
 		if errs[i] != nil {
@@ -118,13 +118,13 @@ func emptyView() view {
 	return view{states: map[string]regions.ClusterState{}, errs: map[string]error{}}
 }
 
-// inOrder returns the view with its states sorted, so that all need not sort them each time.
+// inOrder caches the result of sortedStates.
 func (v view) inOrder() view {
 	v.sorted = v.all()
 	return v
 }
 
-// all returns the states in the order of the clusters' names. They must not be changed.
+// all returns the states ordered by cluster name. The caller must not modify them.
 func (v view) all() []regions.ClusterState {
 	if v.sorted != nil {
 		return v.sorted
@@ -136,7 +136,6 @@ func (v view) all() []regions.ClusterState {
 	return out
 }
 
-// versions are the resource versions up to which each cluster was seen.
 func (v view) versions() map[string]map[string]string {
 	out := map[string]map[string]string{}
 	for cluster, state := range v.states {
@@ -145,7 +144,7 @@ func (v view) versions() map[string]map[string]string {
 	return out
 }
 
-// silent says which clusters did not answer.
+// silent returns a wait message for each of the clusters that has not responded.
 func (v view) silent(clusters []string) []string {
 	var out []string
 	for _, cluster := range clusters {
@@ -158,7 +157,7 @@ func (v view) silent(clusters []string) []string {
 	return out
 }
 
-// firstError is the first silent cluster's error, nil where all answered.
+// firstError returns the error of the first cluster by name, or nil.
 func (v view) firstError() error {
 	for _, cluster := range slices.Sorted(maps.Keys(v.errs)) {
 		return v.errs[cluster]

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// gate is the health check of the database itself.
+// gate runs the database's own health check.
 type gate struct {
 	stepBase
 	policy healthPolicy
@@ -33,9 +33,8 @@ func (b stepBase) gate() gate {
 	}}
 }
 
-// awaitHealthyFor waits until the database has been healthy at every look for a whole interval, with no replica down or
-// restarted between two looks. The last look also checks that it is the database on record. The database's figures lag,
-// so they alone would not show that a replica was just away.
+// awaitHealthyFor waits until every check has passed for a whole interval, with no replica down or restarted in between. The database's
+// metrics lag, so they alone would miss a recent restart. The last check also verifies the database cluster ID.
 func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error {
 	var looked time.Time
 	var missing []string
@@ -48,11 +47,11 @@ func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error
 			apart = max(pause, calmRecheck)
 		}
 		if now.Sub(looked) < apart && len(missing) > 0 && !open.over(now, interval) {
-			return missing, nil // a watch event alone is no reason to ask again at once
+			return missing, nil // a watch event alone does not trigger another query
 		}
 		looked = now
 		v := g.observeAll(ctx, g.clusters())
-		last := open.over(now, interval) // if all is well
+		last := open.over(now, interval) // provided that this check passes
 		unwell, whole, err := g.askAll(ctx, v, last)
 		if !whole {
 			g.learnCopies(v, false)
@@ -78,7 +77,7 @@ func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error
 	})
 }
 
-// askAll asks for the database's health and, at the last look, whether it is the one on record, all at once.
+// askAll checks health and, in parallel if last is set, the database cluster ID.
 func (g gate) askAll(ctx context.Context, v view, last bool) (missing []string, whole bool, err error) {
 	group := g.Clock.Group()
 	if last {
@@ -88,7 +87,7 @@ func (g gate) askAll(ctx context.Context, v view, last bool) (missing []string, 
 	return missing, whole, group.Wait()
 }
 
-// ask asks one replica of every cluster. It returns what is wrong anywhere, and whether no copy of the data is missing.
+// ask queries one replica of every cluster. It returns the problems, and whether the data is fully replicated.
 func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 	if silent := v.silent(g.clusters()); len(silent) > 0 {
 		return silent, false
@@ -102,7 +101,7 @@ func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 			return nil
 		})
 	}
-	_ = group.Wait() // each goroutine fills its own slot
+	_ = group.Wait() // the goroutines return no errors
 	said = slices.DeleteFunc(said, func(a answers.Answer) bool { return a.Problem == "" && len(a.Outputs) == 0 })
 	missing = answers.JudgeWithout(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
 	whole = len(missing) == 0
@@ -116,7 +115,7 @@ func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 	return missing, whole
 }
 
-// rules returns the profile's gate, as it applies to the step.
+// rules returns the profile's health check as it applies to the step.
 func (g gate) rules() kustomize.Gate {
 	if g.policy.allowQuotaExceeded {
 		return g.Profile.Hooks.Gate.WhileFull()
@@ -124,7 +123,6 @@ func (g gate) rules() kustomize.Gate {
 	return *g.Profile.Hooks.Gate
 }
 
-// hosts are the names of all expected replicas.
 func (g gate) hosts(v view) []string {
 	var out []string
 	for _, state := range v.all() {
@@ -136,8 +134,8 @@ func (g gate) hosts(v view) []string {
 	return out
 }
 
-// absent lists the names of replicas that the database need not have now: those that the run leaves alone, and those of
-// a region that is leaving or coming back, while they are not expected. So are those that are excused, unless they are yet to come.
+// absent returns the hosts that may be missing from the database: replicas in skipped clusters, replicas that an evacuation or a drill
+// has scaled away, and expectedDown replicas that exist or are being removed.
 func (g gate) absent(v view) []string {
 	away := g.plan.Away()
 	var moving []regions.ReplicaID
@@ -162,14 +160,13 @@ func (g gate) absent(v view) []string {
 	return out
 }
 
-// wellIn tells whether one replica reports all of them as healthy.
+// wellIn reports whether one replica sees all members as healthy.
 func (g gate) wellIn(ctx context.Context, v view, id regions.ReplicaID) bool {
 	answer := answers.Answer{Cluster: id.Cluster, Outputs: g.askTables(ctx, id)}
 	return len(answers.JudgeWithout(g.rules(), g.Profile.SeedPort, []answers.Answer{answer}, g.hosts(v), g.absent(v))) == 0
 }
 
-// askCluster asks the cluster's first replica that is up for every table of the gate;
-// a cluster that should have no replica has no answer.
+// askCluster queries the cluster's first ready replica. The answer is empty for a cluster that should have no replicas.
 func (g gate) askCluster(ctx context.Context, state regions.ClusterState) answers.Answer {
 	answer := answers.Answer{Cluster: state.Cluster}
 	id, found := g.excused.firstUp(state)
@@ -182,17 +179,17 @@ func (g gate) askCluster(ctx context.Context, state regions.ClusterState) answer
 	return answer
 }
 
-// askTables asks for all tables at once, so that they describe the same moment.
+// askTables queries all tables in parallel, so that they describe the same moment.
 func (g gate) askTables(ctx context.Context, id regions.ReplicaID) []answers.Output {
 	db := g.database()
 	outputs, _ := db.client().HealthTables(ctx, dbclient.Pod{ID: id, Host: db.dialled(id)}, g.Profile.Hooks.Gate.Tables)
 	return outputs // each one includes its error
 }
 
-// exists tells whether the database has a gate, and has been initialised so that it can be asked.
+// exists reports whether the profile has a health check and the database is initialised.
 func (g gate) exists() bool { return g.Profile.Hooks.Gate != nil && g.plan.Promise.InForce }
 
-// awaitHealthy is awaitHealthyFor over the interval of the topology, or else of the profile.
+// awaitHealthy uses the topology's interval, or else the profile's.
 func (g gate) awaitHealthy(ctx context.Context) error {
 	interval := g.Topology.Spec.Rollout.GateIntervalDuration()
 	if interval == 0 {

@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// goneSets names, in words for people, the StatefulSets that this run has seen with replicas and that are gone now:
-// somebody deleted them, with or without their pods. Until they are made anew, it is not known what becomes of their
-// replicas.
+// goneSets names the StatefulSets that had replicas during this run and that another client has deleted, with or without their pods. The
+// fate of their replicas is unknown until they are recreated.
 func (x *execution) goneSets(v view) []string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -27,7 +26,7 @@ func (x *execution) goneSets(v view) []string {
 	return out
 }
 
-// awaitedSets words the StatefulSets that are gone as things to wait for.
+// awaitedSets returns a wait message for each deleted StatefulSet.
 func (x *execution) awaitedSets(v view) []string {
 	gone := x.goneSets(v)
 	for i := range gone {
@@ -36,13 +35,12 @@ func (x *execution) awaitedSets(v view) []string {
 	return gone
 }
 
-// removes tells whether a plan itself deletes the StatefulSets of a cluster.
+// removes reports whether the plan itself terminates replicas in a cluster.
 func removes(plan *planner.Plan, cluster string) bool {
 	return slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Traits().Replicas == planner.Ends && s.Cluster == cluster })
 }
 
-// endWithoutSets returns the error that ends a run because a StatefulSet is gone; nil if all are there. A watch may be
-// older than the run's own writes, so a fresh look decides.
+// endWithoutSets confirms a deletion with a fresh read, because a watch may lag behind the run's own writes.
 func (x *execution) endWithoutSets(ctx context.Context, watched view) error {
 	if len(x.goneSets(watched)) == 0 {
 		return nil

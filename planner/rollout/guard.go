@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// guard keeps a step from taking replicas down while that is not safe.
+// guard keeps a step from taking replicas down while that is unsafe.
 type guard struct {
 	stepBase
 	policy guardPolicy
@@ -43,29 +43,29 @@ func (b stepBase) recoveryGuard() guard {
 	return g
 }
 
-// errWaited: nothing is in the way any more, but something was.
+// errWaited means that the step is no longer blocked, but had to wait.
 var errWaited = errors.New("the step's safety checks must be repeated, because the clusters may have changed while the step was waiting")
 
-// guardRecheck is how often a guard reads all clusters while something is in the way.
+// guardRecheck is how often a blocked guard re-reads all clusters.
 const guardRecheck = heartbeat / 10
 
-// run runs an act that takes the targets down (or, with none, adds a replica) once live health allows it. It reads
-// every cluster freshly, checks the budget and the promise against what it read, and then acts under preconditions from
-// that same read. If something is in the way, it waits for a change, never longer than the run's timeout. What was down
-// meanwhile may have left the database with work to do, so the database must then pass its own gate again before the
-// act. If nothing was in the way, the database is asked once.
+// run runs an action that takes the targets down or, with no targets, adds a replica. It re-reads every cluster, checks maxUnavailable
+// and the survival goal, and acts with preconditions from that same read.
+//
+// If the action is blocked, it waits for up to the run's timeout. The database may then have to catch up, so it must pass the full health
+// check again. If nothing was blocked, its health is checked once.
 func (g guard) run(ctx context.Context, targets []regions.ReplicaID, act func(context.Context, view) error) error {
 	return g.runAfter(ctx, targets, nil, act)
 }
 
-// runAfter is run with something to do first: once everything allows the act, prepare runs, which disturbs nobody and
-// may take a while; then everything is checked again.
+// runAfter is runWhenSafe with a non-disruptive prepare function, which runs once all checks pass and may be slow. The checks are then
+// repeated.
 func (g guard) runAfter(ctx context.Context, targets []regions.ReplicaID, prepare, act func(context.Context, view) error) error {
 	act = g.keepingDisks(targets, act)
 	for began := g.Now(); ; {
 		err := g.attempt(ctx, targets, prepare, act)
 		if errors.Is(err, errNotPermitted) {
-			g.releaseEvictions(ctx) // people may take days
+			g.releaseEvictions(ctx) // the wait may take days
 			if err := g.awaitPermission(ctx, targets); err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ func (g guard) attempt(ctx context.Context, targets []regions.ReplicaID, prepare
 			}
 			if len(missing) > 0 {
 				waited = true
-				g.releaseEvictions(ctx) // it may take long
+				g.releaseEvictions(ctx) // the wait may be long
 				return missing, nil
 			}
 			return retryChanged(act(ctx, fresh), g.step.Cluster)
@@ -112,16 +112,15 @@ func (g guard) attempt(ctx context.Context, targets []regions.ReplicaID, prepare
 	})
 }
 
-// asksGate tells whether the act waits for the database's own health check. It does not if the database may need the
-// act to get healthy.
+// asksGate returns false if the database may need the action in order to become healthy.
 func (g guard) asksGate(v view, targets []regions.ReplicaID) bool {
 	return g.gate().exists() && !g.mends(v, targets) && !g.policy.recovery
 }
 
-// makeReady does what comes before the act, and checks everything again if that took time. The database is asked for
-// its health once more before a replica is taken down: it passed its gate before the soak, and what has happened since
-// need not show in the pods. Where readiness needs no quorum, a replica that has lost the others is still ready.
-// Evictions are refused before the last look, so that this look shows everything that was evicted until then.
+// makeReady runs everything that precedes the action, and then repeats the checks.
+//
+// Database health is checked again because the last check preceded the soak, and a member that has since lost its peers can still be
+// ready. Evictions are blocked before the final read, so that the read shows every earlier eviction.
 func (g guard) makeReady(
 	ctx context.Context, fresh view, targets []regions.ReplicaID, prepare func(context.Context, view) error,
 ) (view, []string, error) {
@@ -149,7 +148,7 @@ func (g guard) makeReady(
 	return fresh, missing, nil
 }
 
-// inTheWay reads every cluster freshly and says why the targets may not be taken down now.
+// inTheWay re-reads every cluster and returns why the targets may not be taken down now.
 func (g guard) inTheWay(ctx context.Context, targets []regions.ReplicaID) (view, []string) {
 	fresh := g.observeAll(ctx, g.clusters())
 	missing := fresh.silent(g.clusters())
@@ -159,12 +158,12 @@ func (g guard) inTheWay(ctx context.Context, targets []regions.ReplicaID) (view,
 	return fresh, missing
 }
 
-// repairs tells whether the act only mends replicas that do not come back by themselves, which costs nothing.
+// repairs reports whether the action only repairs replicas that do not recover by themselves, which costs no availability.
 func repairs(v view, targets []regions.ReplicaID) bool {
 	return len(targets) > 0 && !slices.ContainsFunc(targets, func(id regions.ReplicaID) bool { return !stuck(v, id) })
 }
 
-// mends tells whether the act takes down no replica that serves: it repairs one, or people named one that is down.
+// mends reports whether the action disrupts no serving replica: the targets are stuck, or the user named them and they are down.
 func (g guard) mends(v view, targets []regions.ReplicaID) bool {
 	serves := func(id regions.ReplicaID) bool {
 		pod := planner.FindPod(v.states[id.Cluster], id)
@@ -173,8 +172,8 @@ func (g guard) mends(v view, targets []regions.ReplicaID) bool {
 	return repairs(v, targets) || g.step.Traits().Named && !slices.ContainsFunc(targets, serves)
 }
 
-// hangs tells whether people named replicas that were down when the plan was made and still are. Each of several may need its restart,
-// so none waits for another, unless their controller makes no pod before those below it are ready.
+// hangs reports whether the user named replicas that were down at planning time and still are. Each may need its own restart, so none
+// waits for another, except under OrderedReady while a lower ordinal is down.
 func (g guard) hangs(v view, targets []regions.ReplicaID) bool {
 	waits := func(id regions.ReplicaID) bool {
 		state := v.states[id.Cluster]
@@ -188,16 +187,16 @@ func (g guard) hangs(v view, targets []regions.ReplicaID) bool {
 		!slices.ContainsFunc(targets, waits)
 }
 
-// stuck tells whether the replica is down and making its pod anew may mend that. One that is merely starting may serve
-// by the time its controller takes it down.
+// stuck reports whether a replica is down and recreating its pod may fix that. A pod that is merely starting may be serving by the time
+// its controller deletes it.
 func stuck(v view, id regions.ReplicaID) bool {
 	state := v.states[id.Cluster]
 	return replicas.IsStuck(planner.FindSet(state, id.Pool), planner.FindPod(state, id))
 }
 
-// onlyFailing tells whether the targets fail to start, and all others that are down do so too, or run and wait for a
-// quorum that does not exist. None of them comes back by itself: mending one takes nothing away, and waiting for the
-// others first would never end. If one is merely starting, the guard waits for it.
+// onlyFailing reports whether the targets fail to start, and all other down replicas fail too or wait for a lost quorum. None of them
+// recovers by itself, so repairing one is harmless and waiting would never end. The guard does wait for a replica that is merely
+// starting.
 func (g guard) onlyFailing(v view, others map[regions.ReplicaID]string, targets []regions.ReplicaID) bool {
 	quorum := regions.MembersNow(g.Topology, v.all(), regions.UnaskedStay).Exposure().Available()
 	for id := range others {
@@ -209,13 +208,13 @@ func (g guard) onlyFailing(v view, others map[regions.ReplicaID]string, targets 
 	return len(targets) > 0 && !slices.ContainsFunc(targets, func(id regions.ReplicaID) bool { return !failing(v, id) })
 }
 
-// failing tells whether the replica's pod cannot start (because of its image, its configuration or its place).
+// failing reports whether the replica's pod cannot start because of its image, configuration or scheduling.
 func failing(v view, id regions.ReplicaID) bool {
 	pod := planner.FindPod(v.states[id.Cluster], id)
 	return pod != nil && pod.Waiting != "" && !pod.Terminating
 }
 
-// starting says which targets are down but will come back by themselves.
+// starting lists the targets that are down but will recover by themselves.
 func starting(v view, targets []regions.ReplicaID) []string {
 	var out []string
 	down := downReasons(v)
@@ -227,12 +226,11 @@ func starting(v view, targets []regions.ReplicaID) []string {
 	return out
 }
 
-// forbids says why the targets may not be taken down now. The budget counts the targets together with the replicas that
-// are down, whoever took them down, and the promise is checked against the live layout. A replica is added only while
-// none is down, but one that is missing comes back even then.
+// forbids returns why the targets may not be taken down. The targets and all down replicas count against maxUnavailable, and the live
+// layout must meet the survival goal. A new replica is added only while none is down, but a missing one is always recreated.
 func (g guard) forbids(ctx context.Context, v view, targets []regions.ReplicaID) []string {
 	if !g.plan.Promise.InForce {
-		return nil // nothing was initialised, so nothing is promised
+		return nil // the survival goal applies only after initialisation
 	}
 	if unseen := append(unseenSets(v), g.awaitedSets(v)...); len(unseen) > 0 {
 		return unseen
@@ -260,8 +258,7 @@ func (g guard) forbids(ctx context.Context, v view, targets []regions.ReplicaID)
 	return append(g.promiseBlocker(v, others, targets), g.plan.AwaitedNodes(g.step, v.all())...)
 }
 
-// unseenSets names the StatefulSets whose controller has not seen their newest spec yet: it is not known what it is
-// about to do.
+// unseenSets lists the StatefulSets whose controller has not observed the latest generation, so that its next action is unknown.
 func unseenSets(v view) []string {
 	var out []string
 	for _, state := range v.all() {
@@ -275,13 +272,13 @@ func unseenSets(v view) []string {
 	return out
 }
 
-// promiseBlocker checks the promise against the members that their StatefulSets still ask for, without the targets and
-// those that nobody can count on.
+// promiseBlocker checks the survival goal against the members that the StatefulSets still specify, without the targets and the unhealthy
+// replicas.
 func (b stepBase) promiseBlocker(v view, others map[regions.ReplicaID]string, targets []regions.ReplicaID) []string {
 	members := regions.MembersNow(b.Topology, v.all(), regions.UnaskedLeave)
 	members.Layout.Replication = b.plan.Promise.Replication
 	if members.Layout.Model == regions.ModelNone || len(targets) == 0 {
-		return nil // adding a replica takes nothing away
+		return nil // adding a replica disrupts nothing
 	}
 	exposure := members.Exposure(slices.AppendSeq(slices.Clone(targets), maps.Keys(others))...)
 	if reason := planner.BreaksPromise(exposure, b.plan.PromisedMeanwhile()); reason != "" {
@@ -290,7 +287,7 @@ func (b stepBase) promiseBlocker(v view, others map[regions.ReplicaID]string, ta
 	return nil
 }
 
-// reasons say of each replica what is wrong, in the replicas' order.
+// reasons returns the reasons ordered by replica ID.
 func reasons(unhealthy map[regions.ReplicaID]string) []string {
 	ids := slices.SortedFunc(maps.Keys(unhealthy), func(a, c regions.ReplicaID) int { return strings.Compare(a.String(), c.String()) })
 	out := make([]string, len(ids))
@@ -308,8 +305,6 @@ func joinReplicas(ids []regions.ReplicaID) string {
 	return strings.Join(out, ", ")
 }
 
-// inOrder lists the expected replicas in the order of a rollout: the clusters in its order, and the replicas of each as
-// the topology orders them.
 func inOrder(t *regions.Topology, v view) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, c := range t.OrderedClusters() {

@@ -13,33 +13,32 @@ import (
 )
 
 const (
-	// handovers bounds how often one step moves leadership away from its target, since it may come back by itself.
+	// handovers bounds the attempts of one step, since leadership may return by itself.
 	handovers = 3
-	// handoverSettles bounds the wait until moved leadership shows; an election takes a few seconds.
+	// handoverSettles bounds the wait for a transfer to take effect. An election takes a few seconds.
 	handoverSettles = 30 * time.Second
 	handoverRecheck = 250 * time.Millisecond
 )
 
-// membership is what a replica says about itself.
+// membership is what a replica reports about itself and the leader.
 type membership struct {
-	member string // its own ID in the database
-	leader string // the member that it follows; empty: it knows of none
+	member string // its own member ID
+	leader string // the leader's member ID; empty if it knows of no leader
 }
 
 func (s membership) leads() bool { return s.member == s.leader }
 
-// errNoAnswer: the replica's command ran and did not succeed; it is not known whether it leads.
+// errNoAnswer means that the query ran but failed, so it is unknown whether the replica is the leader.
 var errNoAnswer = errors.New("the leader query failed")
 
 // handover moves leadership away from a replica before it is taken down.
 type handover struct {
 	stepBase
 	target  regions.ReplicaID
-	leaving []regions.ReplicaID // replicas that are taken down with it, so none of them may lead next
+	leaving []regions.ReplicaID // replicas that are also taken down, and so must not become the leader
 }
 
-// moveAway makes sure that the target does not lead, and fails if leadership stays there. If the target does not serve,
-// there is nothing to move.
+// moveAway transfers leadership if the target has it, and fails if it stays there. It does nothing if the target is not serving.
 func (h handover) moveAway(ctx context.Context, seen view) error {
 	target := h.target
 	for moved := 0; ; moved++ {
@@ -62,8 +61,8 @@ func (h handover) moveAway(ctx context.Context, seen view) error {
 	}
 }
 
-// targetMembership asks the target. If it does not serve, or does not answer its own client, it has no leadership that
-// could be moved.
+// targetMembership returns false if the target is down or does not respond to its own client, since it then has no leadership to
+// transfer.
 func (h handover) targetMembership(ctx context.Context, seen view) (own membership, serves bool, err error) {
 	target := h.target
 	if pod := planner.FindPod(seen.states[target.Cluster], target); pod == nil || !pod.Up() {
@@ -78,8 +77,7 @@ func (h handover) targetMembership(ctx context.Context, seen view) (own membersh
 	return own, err == nil, err
 }
 
-// moveLeadership makes another healthy member the leader: preferably one that is updated already, so that leadership
-// need not move again, otherwise the one whose turn comes last. If one does not take it, the next is tried.
+// moveLeadership tries each of leaderCandidates until one becomes the leader.
 func (h handover) moveLeadership(ctx context.Context, seen view, own membership) error {
 	var failed error
 	for _, id := range h.successors(ctx, seen) {
@@ -102,7 +100,7 @@ func (h handover) moveLeadership(ctx context.Context, seen view, own membership)
 	return fmt.Errorf("%w. Check the health of these replicas", failed)
 }
 
-// offer moves leadership to a replica, if it follows the leader.
+// offer transfers leadership to a replica, provided that it follows the current leader.
 func (h handover) offer(ctx context.Context, seen view, own membership, id regions.ReplicaID) error {
 	next, err := h.database().readMembership(ctx, id)
 	if err != nil {
@@ -114,7 +112,7 @@ func (h handover) offer(ctx context.Context, seen view, own membership, id regio
 	return h.moveTo(ctx, seen, id, next.member)
 }
 
-// moveTo runs the command that moves leadership, in the leader's container.
+// moveTo runs in the leader's container.
 func (h handover) moveTo(ctx context.Context, seen view, to regions.ReplicaID, member string) error {
 	move, target := h.Profile.Hooks.Handover.Move, h.target
 	argv, err := move.CommandFor(h.database().host(target), h.Profile.SeedPort, member)
@@ -136,8 +134,8 @@ func (h handover) moveTo(ctx context.Context, seen view, to regions.ReplicaID, m
 	return h.wrote("leadership of "+to.String(), "")
 }
 
-// away tells whether the target follows another leader. After a move that succeeded it waits a while for that to show.
-// After one that failed it asks once, since leadership may have moved all the same.
+// away reports whether the target follows another leader. After a successful command it waits for that. After a failed one it checks
+// once, since leadership may have moved anyway.
 func (h handover) away(ctx context.Context, moved bool) (bool, error) {
 	away, began := false, h.Now()
 	settles := min(handoverSettles, h.timeout())
@@ -158,8 +156,8 @@ func (h handover) away(ctx context.Context, moved bool) (bool, error) {
 	return away, err
 }
 
-// successors lists the replicas that may lead next, the best first: healthy updated ones in the order of the rollout,
-// then other healthy ones in the reverse order.
+// successors returns the healthy replicas, best first: updated ones in rollout order, so that leadership need not move again, then the
+// others in reverse order.
 func (h handover) successors(ctx context.Context, seen view) []regions.ReplicaID {
 	unhealthy := h.guard().unhealthy(ctx, seen)
 	var updated, others []regions.ReplicaID
@@ -178,7 +176,7 @@ func (h handover) successors(ctx context.Context, seen view) []regions.ReplicaID
 	return append(updated, others...)
 }
 
-// lastLine returns the last line that a command printed: clients log other things before they say what matters.
+// lastLine returns the last line of a command's output. Clients print log lines before the actual error.
 func lastLine(text string) string {
 	text = strings.TrimSpace(text)
 	return regions.OneLine(text[strings.LastIndexByte(text, '\n')+1:])

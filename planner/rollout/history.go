@@ -12,20 +12,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// history records in every cluster how far the run has come, so that this can be read from anywhere if this machine is
-// lost. Only the journal has all of it: if a cluster does not take the record, that is noted, and the run goes on.
+// history records the run's progress in every cluster, so that it survives the loss of this machine. Only the journal is complete: if a
+// write fails, the run reports that and continues.
 //
-// Whatever else the run writes to a record carries its progress along. The progress is written on its own, to all
-// clusters at once, only when nothing else is: when the run begins, when a step that changes replicas begins, and at
-// the end.
+// Every other write to a state ConfigMap also carries the progress. It is written separately, to all clusters in parallel, only at the
+// start of the run, at the start of a step that changes replicas, and at the end.
 type history struct {
 	*execution
 
 	mu      sync.Mutex
-	run     regions.RunRecord            // all but the time when it is written
-	known   map[string]regions.RunRecord // cluster → what it recorded last
-	refused map[string]bool              // clusters whose failure was already noted
-	writing map[string]*clock.Group      // step → the writes that record its beginning
+	run     regions.RunRecord            // everything except the time of the write
+	known   map[string]regions.RunRecord // cluster → what it last recorded
+	refused map[string]bool              // clusters whose failure was already reported
+	writing map[string]*clock.Group      // step → the writes that record its start
 	written written
 	tracker changeTracker
 }
@@ -39,16 +38,14 @@ func newHistory(x *execution) *history {
 	}
 }
 
-// historyPatience is how long a cluster may take to record it.
 const historyPatience = 5 * time.Second
 
-// errNoRecord: the first apply makes a cluster's record. The history must not, since a missing record has a meaning of
-// its own.
+// errNoRecord aborts a write that would create the state ConfigMap. Only the first apply may create it, because its absence is
+// meaningful.
 var errNoRecord = errors.New("the cluster has no state ConfigMap yet")
 
 func moment(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
-// take follows the run by its events.
 func (h *history) take(e Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -58,11 +55,11 @@ func (h *history) take(e Event) {
 	case EventStepDone, EventStepSkip:
 		h.run.Done++
 		h.tracker.stages[e.Step] = regions.ChangeDone
-	default: // the others bring the run no further
+	default: // other events are not progress
 	}
 }
 
-// end notes how the run ended. If ctx has ended, somebody interrupted it.
+// end treats a cancelled ctx as an interruption.
 func (h *history) end(ctx context.Context, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -82,25 +79,25 @@ func (h *history) end(ctx context.Context, err error) {
 	}
 }
 
-// starts records that the run has begun, unless the run is about to write to the records anyway.
+// starts does nothing if the run is about to write the state ConfigMaps anyway.
 func (h *history) starts(ctx context.Context) {
 	if !h.owesCheck() && !h.plan.Has(func(t planner.Traits) bool { return t.Overlay }) {
-		_ = h.tell(ctx).Wait() // what fails is noted
+		_ = h.tell(ctx).Wait() // failures are reported as events
 	}
 }
 
-// ends records how the run ended, even after an abort; the returned function waits for that.
+// ends records the outcome, even after an abort. The returned function waits for the writes.
 func (h *history) ends(ctx context.Context, err error) (wait func()) {
 	h.end(ctx, err)
 	group := h.tell(context.WithoutCancel(ctx))
-	return func() { _ = group.Wait() } // what fails is noted
+	return func() { _ = group.Wait() } // failures are reported as events
 }
 
-// begins records the beginning of a step that changes replicas or starts one of the run's changes, while its guard looks at the
-// clusters; begun waits for that.
+// begins records a step that changes replicas or starts one of the run's changes. The writes overlap with the guard's reads;
+// waitForStepRecorded waits for them.
 func (h *history) begins(ctx context.Context, s planner.Step) {
 	h.mu.Lock()
-	opens := h.tracker.opens(s.ID) && !s.Traits().Overlay // an overlay step writes the record first anyway
+	opens := h.tracker.opens(s.ID) && !s.Traits().Overlay // an overlay step writes the state ConfigMap first anyway
 	h.mu.Unlock()
 	if !h.plan.Promise.InForce || !s.ChangesReplicas() && !opens {
 		return
@@ -111,18 +108,18 @@ func (h *history) begins(ctx context.Context, s planner.Step) {
 	h.writing[s.ID] = group
 }
 
-// begun returns when the beginning of a step is recorded, or cannot be.
+// begun returns once the writes of recordStepStart have succeeded or failed.
 func (h *history) begun(step string) {
 	h.mu.Lock()
 	group := h.writing[step]
 	delete(h.writing, step)
 	h.mu.Unlock()
 	if group != nil {
-		_ = group.Wait() // what fails is noted
+		_ = group.Wait() // failures are reported as events
 	}
 }
 
-// tell starts to record the run's progress in the clusters that do not have it yet.
+// tell starts writing to the clusters that are not up to date.
 func (h *history) tell(ctx context.Context) *clock.Group {
 	group := h.Clock.Group()
 	for _, cluster := range h.clusters() {
@@ -153,7 +150,7 @@ func (h *history) knows(cluster string) bool {
 	return h.known[cluster] == h.run
 }
 
-// heard remembers what a cluster has recorded. If one fails to, that is noted once, until it succeeds again.
+// heard remembers what a cluster has recorded. It reports a failure once, until a write succeeds again.
 func (h *history) heard(cluster string, run regions.RunRecord, err error) {
 	h.mu.Lock()
 	news := err != nil && !h.refused[cluster]
@@ -168,7 +165,7 @@ func (h *history) heard(cluster string, run regions.RunRecord, err error) {
 	}
 }
 
-// carrying writes to the records, and adds the run's progress to every write.
+// carrying adds the run's progress to every write of a state ConfigMap.
 type carrying struct {
 	Records
 	history *history
@@ -179,7 +176,7 @@ func (c carrying) Update(ctx context.Context, cluster string, change func(*regio
 	var untold error
 	err := c.Records.Update(ctx, cluster, func(r *regions.Record) error {
 		var progress []regions.ChangeProgress
-		run, progress = c.history.now() // at each attempt: another step may have told more meanwhile
+		run, progress = c.history.now() // on every attempt, since other steps may have progressed
 		if err := change(r); err != nil || c.history.knows(cluster) {
 			return err
 		}

@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// changeTracker follows how far the run is with each of its changes. history.mu guards it.
+// changeTracker tracks the progress of each of the run's changes. historyRecorder.mu guards it.
 type changeTracker struct {
 	changes []regions.Change // irreversible ones first, since a cluster records only so many
-	steps   [][]string       // for each change; empty: the whole run makes it
+	steps   [][]string       // for each change; empty if the whole run implements it
 	stages  map[string]regions.ChangeProgress
 }
 
@@ -22,7 +22,6 @@ func newChangeTracker(plan *planner.Plan, changes []regions.Change) changeTracke
 	return t
 }
 
-// progress returns the stage of each change.
 func (t changeTracker) progress() []regions.ChangeProgress {
 	var out []regions.ChangeProgress
 	for _, steps := range t.steps {

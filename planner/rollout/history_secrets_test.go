@@ -16,7 +16,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// oneRecord is the record of the only cluster.
 type oneRecord struct{ regions.Record }
 
 func (r *oneRecord) Update(_ context.Context, _ string, change func(*regions.Record) error) error {

@@ -8,13 +8,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// OwnCertificates asks replicas for the certificates that they have from the user's own manifests.
+// OwnCertificates reads the certificates that replicas get from the user's own manifests.
 type OwnCertificates interface {
 	Own(ctx context.Context, id regions.ReplicaID) planner.OwnCertificate
 }
 
-// presentable looks at the certificates of a new member that runs. One that the others cannot call still follows the leader, whom it
-// calls itself, but two such members never find each other. A member that shows none yet is waited for only if it is about to vote.
+// presentable validates the certificates of a running new member. A member that its peers cannot dial still follows the leader through
+// its own connection, but two such members never reach each other. The step waits for unreadable certificates only before the promotion.
 func (j joinStep) presentable(ctx context.Context, seen view, toVote bool) error {
 	state := seen.states[j.step.Cluster]
 	pod := planner.FindPod(state, j.target())

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// judged remembers the pod templates that were found to be as planned, by cluster/name. Every look at all clusters
-// returns most of them again, as the very same values, which need not be compared once more.
+// judged caches the pod templates that match the plan, by cluster/name. Most reads return the identical maps again, which need no second
+// comparison.
 type judged struct {
 	mu        sync.Mutex
 	templates map[string]map[string]any
@@ -30,8 +30,7 @@ func (j *judged) keep(key string, set *regions.StatefulSetState) {
 	j.templates[key] = newestOf(set)
 }
 
-// newestOf returns the template of the newest revision as it was read; nil if the controller has not seen the newest
-// spec yet.
+// newestOf returns the template as it was read, or nil if the controller has not observed the latest generation.
 func newestOf(set *regions.StatefulSetState) map[string]any {
 	if set.ObservedGeneration < set.Generation {
 		return nil

@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// silence is how long a cluster may be silent before the run checks whether the others can go on without it, and
-	// how long until it checks again. Most disturbances of a network are over by then.
+	// silence is how long a cluster may be unreachable before the run checks whether it can continue without it, and the time between
+	// such checks. Most network disruptions are shorter.
 	silence = time.Minute
-	// silenceByHand replaces silence if the run only says so and goes on waiting: that stops nobody.
+	// silenceByHand is the first delay if the run only prints advice and keeps waiting.
 	silenceByHand = 10 * time.Second
 )
 
-// leave ends a wait for a cluster that has fallen silent, as soon as a new plan would make progress in the others. If a
-// person has to start that plan, the wait goes on, and its messages say so.
+// leave ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user has to start that plan
+// (RunConfig.ByHand), the wait continues and its messages say so.
 func (w waits) leave(ctx context.Context, until wait) error {
 	if w.GoesOn == nil {
 		return nil
@@ -37,8 +37,7 @@ func (w waits) leave(ctx context.Context, until wait) error {
 		"that cluster. Last error: %w", cluster, silence, err)
 }
 
-// foretell adds to the message of a wait for a silent cluster how the wait ends if nothing changes, and what can be
-// done meanwhile.
+// foretell extends the message of a wait for an unreachable cluster with its deadline and the user's options.
 func (w waits) foretell(e *Event, until wait, began time.Time) {
 	silent, without := w.fleet.outages.among(until.clusters)
 	if !silent {

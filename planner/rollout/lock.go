@@ -15,20 +15,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// lock is the run's lock: one Lease in each cluster, each until it expires. The run may write while it has most Leases
-// of the clusters that decide. A Lease counts from before its renewal was sent, and ends a sixth of its lifetime early,
-// so that a write that was allowed lands before anybody else can take the Lease.
+// lock consists of one Lease per cluster. The run may write while it holds a majority of the Leases of the lock quorum. A Lease counts
+// from before its renewal was sent, and is treated as expired a sixth of its duration early, so that a permitted write lands before
+// another run can acquire it.
 type lock struct {
 	now func() time.Time
 	ttl time.Duration
 
 	mu         sync.Mutex
-	electorate regions.Standing     // the clusters that decide
-	number     int                  // the run's epoch; 0: it has none
-	renewed    map[string]time.Time // cluster → when the last renewal that succeeded was sent
-	taken      map[string]error     // clusters whose Lease another run has taken, or somebody has removed
-	ended      error                // the lock is lost for good
-	sure       time.Time            // until when the run certainly has the lock, if nothing else changes
+	electorate regions.Standing
+	number     int                  // 0 if the run has none
+	renewed    map[string]time.Time // cluster → when the last successful renewal was sent
+	taken      map[string]error     // Leases that another run took or that were deleted
+	ended      error                // set once the lock is permanently lost
+	sure       time.Time            // the lock is certainly held until then, unless a Lease is lost
 	leaving
 }
 
@@ -36,7 +36,6 @@ func newLock(now func() time.Time, ttl time.Duration) *lock {
 	return &lock{now: now, ttl: ttl, renewed: map[string]time.Time{}, taken: map[string]error{}, leaving: newLeaving()}
 }
 
-// elect sets the clusters that decide and the run's epoch.
 func (l *lock) elect(e regions.Standing, epoch int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,8 +55,7 @@ func (l *lock) extend(cluster string, sent time.Time) {
 	delete(l.taken, cluster)
 }
 
-// lose notes that a Lease is not this run's any more. Once the remaining ones are no majority, the lock is lost for
-// good: another run may have had it.
+// lose marks the whole lock as lost once the remaining Leases are no majority, since another run may have held it.
 func (l *lock) lose(cluster string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,28 +67,28 @@ func (l *lock) lose(cluster string, err error) {
 	}
 }
 
-// leave notes a Lease that this run does without.
+// leave records a Lease that this run proceeds without.
 func (l *lock) leave(cluster string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.taken[cluster] = err
 }
 
-// end loses the lock for good.
+// end is permanent.
 func (l *lock) end(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ended = cmp.Or(l.ended, err)
 }
 
-// has tells whether a cluster's Lease is this run's, as far as it knows.
+// has reports whether the run holds a cluster's Lease, as far as it knows.
 func (l *lock) has(cluster string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.taken[cluster] == nil
 }
 
-// gone returns an error if the lock is lost for good.
+// gone returns an error if the lock is permanently lost.
 func (l *lock) gone() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,8 +98,8 @@ func (l *lock) gone() error {
 	return fmt.Errorf("this run lost the deployment lock and makes no further changes: %w", l.ended)
 }
 
-// check says why the run may not write now. Leases that were not renewed in time
-// are something to wait for, since their next renewal may succeed; a lost majority is not.
+// check returns why the run may not write now. Overdue renewals yield a pendingError, since the next one may succeed. A lost majority is
+// fatal.
 func (l *lock) check() error {
 	if err := l.gone(); err != nil {
 		return err
@@ -129,7 +127,7 @@ func (l *lock) fresh(cluster string) bool {
 	return has && l.now().Sub(renewed) < l.ttl-l.ttl/6
 }
 
-// staysFresh returns until when all Leases that are fresh now stay fresh.
+// staysFresh returns when the first of the fresh Leases becomes stale.
 func (l *lock) staysFresh() time.Time {
 	until := l.now().Add(l.ttl)
 	for cluster, renewed := range l.renewed {
@@ -140,15 +138,14 @@ func (l *lock) staysFresh() time.Time {
 	return until
 }
 
-// takeLock takes the Lease of every cluster, and renews each from the moment that the run has it until the returned
-// function releases them all.
+// takeLock acquires the Lease of every cluster, and renews each until the returned function releases them.
 func (x *execution) takeLock(ctx context.Context) (func(), error) {
 	clusters := slices.Sorted(slices.Values(x.plan.Answering()))
 	renewing, cancel := context.WithCancel(ctx)
 	leases := &leaseSet{renewals: x.Clock.Group()}
 	release := func() error {
 		cancel()
-		_ = leases.renewals.Wait() // failures are noted
+		_ = leases.renewals.Wait() // failures are reported as events
 		return x.unlock(ctx, leases.clusters)
 	}
 	err := x.takeAll(ctx, renewing, leases, clusters)
@@ -168,7 +165,7 @@ func (x *execution) takeLock(ctx context.Context) (func(), error) {
 	}, nil
 }
 
-// leaseSet is the Leases that the run has taken, and their renewals.
+// leaseSet holds the run's Leases and the goroutines that renew them.
 type leaseSet struct {
 	mu       sync.Mutex
 	clusters []string
@@ -181,7 +178,7 @@ func (s *leaseSet) add(cluster string) {
 	s.clusters = append(s.clusters, cluster)
 }
 
-// take acquires Leases all at once. If one is denied, it does not wait for the others.
+// take acquires Leases in parallel, and stops at the first failure.
 func (x *execution) take(ctx, renewing context.Context, leases *leaseSet, clusters []string) error {
 	group, ctx := x.Clock.GroupWithContext(ctx)
 	for _, cluster := range clusters {
@@ -194,7 +191,7 @@ func (x *execution) take(ctx, renewing context.Context, leases *leaseSet, cluste
 				return fmt.Errorf("cannot acquire the deployment lock of %s in %s: %w", x.plan.Deployment, cluster, err)
 			}
 			leases.add(cluster)
-			x.lock.extend(cluster, sent) // Acquire may have waited long before it wrote: renew at once
+			x.lock.extend(cluster, sent) // Acquire may have waited a long time, so renew immediately
 			r := &renewal{execution: x, cluster: cluster}
 			pause := r.renewLease(renewing)
 			own, ended := x.lock.renews(renewing, cluster)
@@ -205,22 +202,21 @@ func (x *execution) take(ctx, renewing context.Context, leases *leaseSet, cluste
 	return group.Wait()
 }
 
-// renewal keeps the Lease of one cluster.
+// renewal renews the Lease of one cluster.
 type renewal struct {
 	*execution
 	cluster string
-	failing bool // and that was noted
+	failing bool // the current failure was already reported
 }
 
-// renew renews the Lease three times in its lifetime, more often after a failure, until the run ends or has lost the
-// lock for good.
+// renew renews three times per Lease duration, and more often after a failure, until the run finishes or loses the lock.
 func (r *renewal) renew(ctx context.Context, pause time.Duration) {
 	for pause > 0 && r.Clock.Wait(ctx, nil, pause) {
 		pause = r.renewLease(ctx)
 	}
 }
 
-// renewLease returns how long to wait before the next renewal; 0: there is none.
+// renewLease returns the delay until the next renewal, or 0 to stop.
 func (r *renewal) renewLease(ctx context.Context) time.Duration {
 	sent := r.Now()
 	err := r.renewOnce(ctx)
@@ -244,8 +240,8 @@ func (r *renewal) renewLease(ctx context.Context) time.Duration {
 	return r.LeaseTTL / 10
 }
 
-// regain tries to get back a Lease that somebody else has taken or removed, as long as the others still let the run go
-// on. It returns how long to wait before the next attempt.
+// regain tries to get back a Lease that was taken or deleted, as long as the run still has a majority. It returns the delay until the
+// next attempt.
 func (r *renewal) regain(ctx context.Context, lost error) time.Duration {
 	known := !r.lock.has(r.cluster)
 	r.lock.lose(r.cluster, lost)
@@ -261,26 +257,25 @@ func (r *renewal) regain(ctx context.Context, lost error) time.Duration {
 	sent := r.Now()
 	if r.Leases.Acquire(ctx, r.cluster, r.Run, func(string) {}) == nil {
 		r.lock.extend(r.cluster, sent)
-		return r.LeaseTTL / 10 // it may have waited long before it wrote
+		return r.LeaseTTL / 10 // Acquire may have waited a long time
 	}
 	return r.LeaseTTL / 3
 }
 
-// renewOnce gives up in time for another attempt within the Lease's lifetime.
+// renewOnce times out early enough for another attempt before the Lease expires.
 func (r *renewal) renewOnce(ctx context.Context) error {
 	ctx, cancel := r.Clock.WithTimeout(ctx, r.LeaseTTL/3)
 	defer cancel()
 	return r.Leases.Renew(ctx, r.cluster, r.Run)
 }
 
-// isTaken tells whether the error means that another run has the Lease, or that nobody has it any more.
+// isTaken reports whether another run holds the Lease, or it no longer has a holder.
 func isTaken(err error) bool {
 	var taken interface{ HeldBy() string }
 	return errors.As(err, &taken)
 }
 
-// unlock releases Leases even if the run was aborted. It does so all at once, so that a cluster that does not answer
-// does not keep the other Leases taken.
+// unlock runs even after an abort. It works in parallel, so that an unreachable cluster does not delay the others.
 func (x *execution) unlock(ctx context.Context, clusters []string) error {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), x.LeaseTTL/3)
 	defer cancel()
@@ -290,6 +285,6 @@ func (x *execution) unlock(ctx context.Context, clusters []string) error {
 	for i, cluster := range clusters {
 		group.Go(func() error { errs[i] = x.Leases.Release(ctx, cluster, x.Run); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // errors are in errs
 	return errors.Join(errs...)
 }

@@ -8,13 +8,13 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// renewing is the renewal of one Lease.
+// renewing stops the renewal of one Lease.
 type renewing struct {
 	stop  context.CancelFunc
 	ended chan struct{}
 }
 
-// leaving is what the lock needs to let a cluster go while the run lasts.
+// leaving is the state that the lock needs to drop a removed cluster during a run.
 type leaving struct {
 	renewals map[string]renewing
 	left     map[string]bool
@@ -22,7 +22,7 @@ type leaving struct {
 
 func newLeaving() leaving { return leaving{map[string]renewing{}, map[string]bool{}} }
 
-// renews returns the context for the renewal of one Lease, and what that calls when it has ended.
+// renews returns the context for renewing one Lease, and a function to call when the renewal has stopped.
 func (l *lock) renews(ctx context.Context, cluster string) (own context.Context, ended func()) {
 	own, stop := context.WithCancel(ctx)
 	r := renewing{stop, make(chan struct{})}
@@ -32,7 +32,7 @@ func (l *lock) renews(ctx context.Context, cluster string) (own context.Context,
 	return own, func() { stop(); close(r.ended) }
 }
 
-// doesWithout fails if the cluster may still have a vote: without its Lease no later run might get a majority.
+// doesWithout fails if the cluster may still be in the lock quorum. Without its Lease, later runs might not get a majority.
 func (l *lock) doesWithout(cluster string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +44,7 @@ func (l *lock) doesWithout(cluster string) error {
 		"lock's Lease in every other cluster. Check the Leases with `quorate lock`, then re-run the command", cluster)
 }
 
-// letGo ends the run's work in a cluster that has left. When it returns, nothing renews the Lease there or takes it again.
+// letGo stops using a removed cluster's Lease. When it returns, nothing renews or reacquires that Lease.
 func (l *lock) letGo(ctx context.Context, c *clock.Clock, cluster string) {
 	l.mu.Lock()
 	r, renewed := l.renewals[cluster]
@@ -59,7 +59,6 @@ func (l *lock) letGo(ctx context.Context, c *clock.Clock, cluster string) {
 	delete(l.renewed, cluster)
 }
 
-// hasLeft tells whether the run has let a cluster go.
 func (l *lock) hasLeft(cluster string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,12 +7,11 @@ import (
 	"slices"
 )
 
-// takeAll takes the Lease of every cluster. The first in the order of names is taken alone, so that only one of two
-// runs gets it, and with it the others. The rest are taken at once, so that the Leases of a dead run are waited out
-// together.
+// takeAll acquires the first Lease by name on its own, so that only one of two competing runs proceeds. It acquires the rest in parallel,
+// so that it waits only once for a crashed run's Leases to expire.
 //
-// A run that is alive has most of them. A holder of a single Lease is no run, or will not become one: anybody who may
-// write in one namespace can keep the Lease there for ever. That Lease is left alone.
+// A live run holds a majority. The holder of a single Lease is ignored, because anyone with write access to one namespace could hold that
+// Lease forever.
 func (x *execution) takeAll(ctx, renewing context.Context, leases *leaseSet, clusters []string) error {
 	first := min(1, len(clusters))
 	err := x.take(ctx, renewing, leases, clusters[:first])
@@ -35,8 +34,7 @@ func (x *execution) takeAll(ctx, renewing context.Context, leases *leaseSet, clu
 	return nil
 }
 
-// loneLease returns the cluster whose Lease has a holder that has none of the others; empty if there is no such
-// cluster.
+// loneLease returns the cluster whose Lease holder holds no other Lease, or "".
 func (x *execution) loneLease(ctx context.Context, denied error, clusters []string) string {
 	var taken interface{ HeldBy() string }
 	if !errors.As(denied, &taken) || ctx.Err() != nil {

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// locked lets writes through only while the run has the lock. All ports that write go through it from the moment the
-// lock is taken, so no step can forget to ask.
+// locked allows writes only while the run holds the lock, so that no step can forget to check. Withdrawal and Retention are not wrapped:
+// their callers check the lock.
 type locked struct {
 	ports Ports
 	lock  *lock
@@ -29,7 +29,6 @@ func (l locked) write(send func() error) error {
 	return err
 }
 
-// writers returns the ports, with the lock checked before every write.
 func (l locked) writers() Ports {
 	p := l.ports
 	p.Objects, p.StatefulSets, p.Pods, p.Records = lockedObjects{l}, lockedSets{l}, lockedPods{l}, lockedRecords{l}
@@ -77,7 +76,7 @@ func (l lockedPods) Delete(ctx context.Context, cluster string, pod regions.PodS
 	return l.write(func() error { return l.ports.Pods.Delete(ctx, cluster, pod) })
 }
 
-// Exec may change the database, as init does.
+// Exec needs the lock because a command may change the database.
 func (l lockedPods) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (ExecResult, error) {
 	return withLock(l.lock, func() (ExecResult, error) { return l.ports.Pods.Exec(ctx, id, argv) })
 }
@@ -98,7 +97,7 @@ func (l lockedRecords) Update(ctx context.Context, cluster string, change func(*
 	return l.write(func() error { return l.ports.Records.Update(ctx, cluster, fenced) })
 }
 
-// lockedEvictions changes nothing once another run has taken the lock: by then that run may refuse evictions itself.
+// lockedEvictions writes nothing after the lock is lost, because the new holder may be blocking evictions itself.
 type lockedEvictions struct{ locked }
 
 func (l lockedEvictions) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
@@ -125,12 +124,12 @@ func (l lockedFaults) Cut(ctx context.Context, cluster string, fault planner.Fau
 	return l.write(func() error { return l.ports.Faults.Cut(ctx, cluster, fault, beyond) })
 }
 
-// Renew needs the lock: without it the failure should end.
+// Renew needs the lock: without it, the failure should expire.
 func (l lockedFaults) Renew(ctx context.Context, cluster string) error {
 	return l.write(func() error { return l.ports.Faults.Renew(ctx, cluster) })
 }
 
-// End does not need the lock: a run may always mend what it has broken.
+// End does not need the lock: a run may always revert its own failure.
 func (l lockedFaults) End(ctx context.Context, cluster string) error {
 	return l.ports.Faults.End(ctx, cluster)
 }

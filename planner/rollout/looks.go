@@ -8,23 +8,21 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// looks shares fresh looks at clusters. Steps that begin at the same moment ask for the same, so they share one look
-// instead of each taking its own, and many clusters are not read by many steps at once. Nobody is given what was read
-// before they asked.
+// looks coalesces the reads of steps that start at the same moment, to limit the load on the clusters. No caller receives a result that
+// was read before its call.
 type looks struct {
 	mu    sync.Mutex
-	ahead *look // the next one, which has not begun
+	ahead *look // the read that has not started yet
 }
 
-// look is one shared look.
 type look struct {
 	clusters []string
 	ended    chan struct{}
-	seen     view // once it has ended
-	whole    bool // nothing cut it short
+	seen     view // set before done is closed
+	whole    bool // the read was not cancelled
 }
 
-// join returns the look that is about to begin; leads tells whether the caller has to take it.
+// join returns the read that is about to start, and whether the caller must perform it.
 func (l *looks) join(clusters []string) (joined *look, leads bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -35,7 +33,7 @@ func (l *looks) join(clusters []string) (joined *look, leads bool) {
 	return l.ahead, true
 }
 
-// begins notes that a look begins: from now on nobody can join it.
+// begins keeps further callers from joining a read.
 func (l *looks) begins(begun *look) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,8 +42,7 @@ func (l *looks) begins(begun *look) {
 	}
 }
 
-// observeAll reads every cluster now, together with all who ask for that at the same moment. The view must not be
-// changed.
+// observeAll reads the clusters now, sharing the read with concurrent callers. The caller must not modify the result.
 func (x *execution) observeAll(ctx context.Context, clusters []string) view {
 	shared, leads := x.looks.join(clusters)
 	if !leads {
@@ -54,7 +51,7 @@ func (x *execution) observeAll(ctx context.Context, clusters []string) view {
 		}
 		return x.observeAlone(ctx, clusters)
 	}
-	x.Clock.Wait(ctx, nil, 0) // others that begin at this moment join
+	x.Clock.Wait(ctx, nil, 0) // yield, so that concurrent callers can join
 	x.looks.begins(shared)
 	defer close(shared.ended)
 	shared.seen = x.observeAlone(ctx, clusters)
@@ -62,7 +59,7 @@ func (x *execution) observeAll(ctx context.Context, clusters []string) view {
 	return shared.seen
 }
 
-// observeAlone reads every cluster through Ports. A cluster that stays silent keeps the first error of its outage.
+// observeAlone reads the clusters through Ports. A cluster that stays unreachable keeps the first error of its outage.
 func (x *execution) observeAlone(ctx context.Context, clusters []string) view {
 	v := x.Ports.observeAll(ctx, clusters)
 	for _, cluster := range clusters {

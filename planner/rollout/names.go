@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// names asks the name server for the names of replicas.
+// names verifies the DNS records of replicas.
 type names struct{ stepBase }
 
-// missing says which replicas have no pod with an address, or one whose name the name server answers wrongly.
+// missing lists the targets that have no pod IP yet, or whose DNS record is wrong.
 func (n names) missing(ctx context.Context, v view, targets []regions.ReplicaID) []string {
 	missing := v.silent(planner.ClustersWith(targets))
 	for _, id := range targets {
@@ -35,7 +35,7 @@ func (n names) missing(ctx context.Context, v view, targets []regions.ReplicaID)
 	return missing
 }
 
-// blocker says what is wrong unless the name server answers a replica's name with its pod's addresses alone.
+// blocker returns "" if the replica's DNS name resolves to exactly its pod's addresses.
 func (n names) blocker(ctx context.Context, pod regions.PodState) string {
 	name := dns.ReplicaName(n.Topology, pod.ID)
 	answer, err := n.Authority.Lookup(ctx, name)
@@ -50,10 +50,9 @@ func (n names) blocker(ctx context.Context, pod regions.PodState) string {
 	return ""
 }
 
-// askedAtOnce bounds the names asked of the name server at the same time.
 const askedAtOnce = 16
 
-// wrong asks the name server for every replica that is not known to be unhealthy, and says what is wrong.
+// wrong checks every expected replica that is not already known to be unhealthy.
 func (n names) wrong(ctx context.Context, v view, known map[regions.ReplicaID]string) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	var mu sync.Mutex

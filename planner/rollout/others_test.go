@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What pods and controllers say ends a run in one line, whatever is in it.
+// Untrusted text from pods and controllers must not add lines or terminal escapes to an error.
 func TestNobodyElseBeginsALineOfAnError(t *testing.T) {
 	t.Parallel()
 	const forged = "x\nDone: all steps are complete.\r\x1b[2J\u202e"

@@ -8,23 +8,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// outages remembers how each silent cluster first failed to answer. Which request fails first, and how, differs from
-// look to look, but readers should be told of an outage once.
+// outages remembers the first error of each unreachable cluster. The error varies from read to read, but an outage should be reported
+// once.
 type outages struct {
 	mu    sync.Mutex
 	first map[string]outage
-	told  time.Time // when lasting last returned one
+	told  time.Time // when findLongOutage last returned a cluster
 }
 
 type outage struct {
 	err   error
 	since time.Time
-	// without tells whether the others could go on without the cluster when that was last checked.
+	// skippable is whether the run could continue without the cluster at the last check.
 	without bool
 }
 
-// settle returns the first error of a cluster's outage instead of a later one. Any other result ends the outage and is
-// returned as it is.
+// settle returns the first error of an ongoing outage in place of err. Any other result ends the outage and is returned unchanged.
 func (o *outages) settle(cluster string, err error, now time.Time) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -38,8 +37,8 @@ func (o *outages) settle(cluster string, err error, now time.Time) error {
 	return o.first[cluster].err
 }
 
-// lasting returns the first of the clusters that has been silent for that long, and why. It does so once a minute,
-// however many steps wait for it.
+// lasting returns the first of the clusters that has been unreachable for minDuration, and its error. It returns one at most once a
+// minute, however many steps are waiting.
 func (o *outages) lasting(clusters []string, now time.Time, patience time.Duration) (cluster string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -52,7 +51,7 @@ func (o *outages) lasting(clusters []string, now time.Time, patience time.Durati
 	return "", nil
 }
 
-// among tells whether any of the clusters is silent, and whether the others can go on without it.
+// among also reports whether the run can continue without the unreachable cluster.
 func (o *outages) among(clusters []string) (silent, without bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -63,7 +62,6 @@ func (o *outages) among(clusters []string) (silent, without bool) {
 	return silent, without
 }
 
-// found notes whether the others can go on without a silent cluster.
 func (o *outages) found(cluster string, without bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -73,7 +71,7 @@ func (o *outages) found(cluster string, without bool) {
 	}
 }
 
-// unreachable tells whether an error means that a cluster does not answer, and not what it answered.
+// unreachable distinguishes a failure to reach a cluster from an error response.
 func unreachable(err error) bool {
 	_, ok := errors.AsType[interface {
 		error
@@ -82,8 +80,8 @@ func unreachable(err error) bool {
 	return ok
 }
 
-// reason is an error of a cluster, for a sentence that has named the cluster. If the cluster does not answer, it is the
-// innermost cause: which request failed first does not matter.
+// reason formats an error for a sentence that already names the cluster. For an unreachable cluster it returns the innermost cause, since
+// it does not matter which request failed.
 func reason(err error) string {
 	e, ok := errors.AsType[interface {
 		error

@@ -38,7 +38,7 @@ func (a applyStep) recordOwnership(ctx context.Context) error {
 			r.Database.Installed = a.Run
 		}
 		if !a.plan.Promise.InForce {
-			r.Database.Unverified = a.Run // until it is installed: the next run may find that it serves, and nothing to do
+			r.Database.Unverified = a.Run // until it is installed; otherwise the next run might find nothing to do
 		}
 		for _, name := range planner.Strangers(a.Topology, *r, regions.Dropped(a.Topology, v.all())) {
 			r.Forget(name)
@@ -51,8 +51,8 @@ func (a applyStep) recordOwnership(ctx context.Context) error {
 	return nil
 }
 
-// introduce writes the inventory of the clusters that the run adds to a database, before any other record names them. An empty cluster
-// that others have on record has lost its replicas, and these count as down (regions.Emptied).
+// introduce writes the inventory of the clusters that the run adds, before any other state ConfigMap lists them. Otherwise such a cluster
+// would appear to have lost its replicas, which would count as down ([regions.Emptied]).
 func (x *execution) introduce(ctx context.Context) error {
 	creates := func(o planner.ObjectChange) bool {
 		return o.Action == planner.ActionCreate && o.Object.Is("StatefulSet")
@@ -86,8 +86,8 @@ func (x *execution) introduce(ctx context.Context) error {
 	return nil
 }
 
-// pin records which cluster is which, so that a context that points elsewhere is recognised. A UID that a rebuilt
-// cluster had before counts as outdated, even if this cluster did not hear of the rebuild.
+// pin pins the UID of each cluster, so that a kubeconfig context that points elsewhere is detected. The previous UID of a rebuilt cluster
+// counts as outdated, even if this state ConfigMap has not recorded the rebuild.
 func pin(r *regions.Record, v view) error {
 	r.Clusters = maps.Clone(r.Clusters)
 	if r.Clusters == nil {

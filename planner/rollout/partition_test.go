@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The partition lets the controller take the target and nobody else.
 func TestPartitionLetsGoTheTargetAlone(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {

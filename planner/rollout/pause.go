@@ -32,7 +32,7 @@ func (b stepBase) nextRemoval() *planner.Step {
 	return nil
 }
 
-// stopIfPaused returns a removalPaused error if the deployment is paused and the plan has such a step left.
+// stopIfPaused returns a removalPausedError if the deployment is paused and the plan still removes or replaces a member.
 func (b stepBase) stopIfPaused(seen view) error {
 	by, removal := b.paused(seen), b.nextRemoval()
 	if by == "" || removal == nil {

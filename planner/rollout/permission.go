@@ -13,18 +13,16 @@ import (
 )
 
 const (
-	// patienceForPeople is how long a run waits for somebody: over a weekend, and a holiday after it. A window opens within a week.
+	// patienceForPeople covers a long weekend, and the week within which any maintenance window opens.
 	patienceForPeople = 7*24*time.Hour + time.Hour
-	// permissionRecheck is how often it asks the clusters what people said.
 	permissionRecheck = 10 * time.Second
 )
 
-// errNotPermitted: the run has to wait for people or for the time of day, which may take longer than any cluster.
+// errNotPermitted means that the run must wait for a user or a maintenance window, which may exceed the usual timeout.
 var errNotPermitted = errors.New("the run is waiting for `quorate resume`, an approval or a maintenance window")
 
-// forbidden says what the step has to wait for before it may take the targets down, or add a replica; empty: nothing. A
-// rollback only takes back what was allowed, and replicas that do not start by themselves, or are missing, may be
-// mended at any time: only a pause stops these.
+// forbidden returns the resume, approval or maintenance window that the step must wait for, or "". Only a pause stops a rollback, or the
+// repair of stuck or missing replicas.
 func (g guard) forbidden(v view, targets []regions.ReplicaID) (Awaited, string) {
 	states, rollout := g.heard(v), g.Topology.Spec.Rollout
 	if by := g.paused(v); by != "" && !g.policy.ignorePause {
@@ -44,7 +42,7 @@ func (g guard) forbidden(v view, targets []regions.ReplicaID) (Awaited, string) 
 	return "", ""
 }
 
-// tooFewApproved names the clusters that have heard an approval, if too few have.
+// tooFewApproved names the clusters that have recorded an approval, or returns "" if none has.
 func tooFewApproved(states []regions.ClusterState, region, run string) string {
 	var heard []string
 	for _, s := range states {
@@ -58,14 +56,14 @@ func tooFewApproved(states []regions.ClusterState, region, run string) string {
 	return "; an approval is recorded only in " + strings.Join(heard, ", ") + ", but must be recorded in a majority of clusters"
 }
 
-// heard returns the states with what people said, as far as enough clusters have heard it. Regions that the run leaves
-// alone have no vote.
+// heard returns the states with only those pauses and approvals that enough clusters have recorded. Excluded and evacuated regions have
+// no vote.
 func (x *execution) heard(v view) []regions.ClusterState {
 	away := planner.ClustersOf(x.Topology, slices.Concat(x.plan.Without, x.plan.Evacuated()))
 	return regions.VotesOf(x.Topology, away).Hear(v.all())
 }
 
-// paused says who has paused all runs; empty: nobody.
+// paused returns who paused the deployment, or "" if it is not paused.
 func (x *execution) paused(v view) string {
 	if p := regions.Paused(x.heard(v)); p != nil {
 		return regions.OneLine(p.Reason())
@@ -73,14 +71,14 @@ func (x *execution) paused(v view) string {
 	return ""
 }
 
-// errPaused ends a drill or an evacuation before it takes any replica down.
+// errPaused stops a drill or an evacuation before it takes any replica down.
 func errPaused(by string) error {
 	return fmt.Errorf("%s. Run `quorate resume`, then re-run the command", by)
 }
 
-// awaitPermission waits until nothing forbids the step any more. A pause ends the wait with an error if the plan still removes a member.
+// awaitPermission waits until pendingApproval returns nothing. A pause ends the wait with an error if the plan still removes a member.
 func (g guard) awaitPermission(ctx context.Context, targets []regions.ReplicaID) error {
-	g.policy.ignorePause = false // a replacement that waits for a window or an approval has not taken its replica down, so a pause holds
+	g.policy.ignorePause = false // a replacement that is still waiting here has not started, so a pause applies
 	var awaits Awaited
 	return g.waits().poll(ctx, wait{
 		clusters: g.clusters(), deadline: patienceForPeople, recheck: permissionRecheck, yields: true, awaits: &awaits,

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// healthEvery is the least time between two pictures of the replicas, so that readers see only what lasts.
+// healthEvery keeps short-lived states out of the output.
 const healthEvery = time.Second
 
-// tellHealth emits the picture of the replicas whenever it has changed, until ctx ends, and then the last one.
+// tellHealth emits an event whenever health changes, and a final one when ctx is cancelled.
 func (x *execution) tellHealth(ctx context.Context) {
 	var told *Health
 	for ended := false; ; {
@@ -32,12 +32,11 @@ func (x *execution) tellHealth(ctx context.Context) {
 	}
 }
 
-// pause waits for the least time between two pictures and then for a change. It tells whether the run goes on.
+// pause waits for minHealthEventInterval and then for a change. It returns false once ctx is cancelled.
 func (x *execution) pause(ctx context.Context, changed <-chan struct{}) bool {
 	return x.Clock.Wait(ctx, nil, healthEvery) && x.Clock.Wait(ctx, changed, clock.Forever)
 }
 
-// health is the picture of a view.
 func (x *execution) health(v view) *Health {
 	departures := x.excused.departures()
 	h := healthIn(v, x.Topology, x.plan, departures)
@@ -48,8 +47,8 @@ func (x *execution) health(v view) *Health {
 	return h
 }
 
-// mayBeGone reports whether a replica that is leaving has ended before the database was heard to say that it is gone. It does so
-// once it is, and then nobody misses it.
+// mayBeGone reports whether the pod of a replica that is being removed has stopped before the database confirmed the removal. A member
+// exits once it is removed, so this is probably harmless.
 func mayBeGone(v view, plan *planner.Plan, departures regions.Departures) bool {
 	for id, gone := range departures {
 		pod := planner.FindPod(v.states[id.Cluster], id)
@@ -60,7 +59,7 @@ func mayBeGone(v view, plan *planner.Plan, departures regions.Departures) bool {
 	return false
 }
 
-// HealthAtFirst is the picture that a plan was made from; nil if no cluster was looked at.
+// HealthAtFirst returns the health that a plan was based on, or nil if it was planned offline.
 func HealthAtFirst(in planner.Input, plan *planner.Plan) *Health {
 	if in.Offline {
 		return nil
@@ -94,7 +93,7 @@ func healthIn(v view, t *regions.Topology, plan *planner.Plan, departures region
 	return h
 }
 
-// leavingHealth is a replica that the topology no longer has. That it is not ready is no news.
+// leavingHealth describes a replica that the topology no longer has, and that is not expected to be ready.
 func leavingHealth(v view, id regions.ReplicaID, region string) ReplicaHealth {
 	out := replicaHealth(v, id, region)
 	if out.State != ReplicaUnseen && out.State != ReplicaStopping {
@@ -103,12 +102,11 @@ func leavingHealth(v view, id regions.ReplicaID, region string) ReplicaHealth {
 	return out
 }
 
-// silentNow are the clusters that do not answer, and those that the run leaves alone.
+// silentNow returns the unreachable clusters and those that the run skips.
 func silentNow(plan *planner.Plan, v view) []string {
 	return slices.Sorted(slices.Values(slices.AppendSeq(plan.Away(), maps.Keys(v.errs))))
 }
 
-// answering are the states of the clusters that answer.
 func (v view) answering() []regions.ClusterState {
 	return slices.DeleteFunc(slices.Clone(v.all()), func(s regions.ClusterState) bool { return v.errs[s.Cluster] != nil })
 }

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// asPlanned fails if somebody has changed a pool's pod template since the run was planned: the next pod to start would
-// be made from it. Until the controller has seen the newest spec, this cannot be told.
+// asPlanned fails if another client has changed a pool's pod template since planning, because the next pod would be created from it. A
+// change is visible only once the controller has observed it.
 func (x *execution) asPlanned(cluster string, set *regions.StatefulSetState) error {
 	if x.isDue(cluster, set.Name) {
 		return nil
@@ -30,8 +30,8 @@ func (x *execution) asPlanned(cluster string, set *regions.StatefulSetState) err
 	return nil
 }
 
-// plannedTemplate is what a pool's pods are to be made from. If the plan could not know it, since the set did not exist
-// yet or the API server allowed no dry run, it is the template that the controller saw first.
+// plannedTemplate returns the expected pod template. If the plan has none, because the StatefulSet did not exist or the dry run was
+// denied, it is the first template that the controller observed.
 func (x *execution) plannedTemplate(cluster string, set *regions.StatefulSetState) map[string]any {
 	if planned := x.Templates[cluster][set.Name]; planned != nil {
 		return planned
@@ -48,8 +48,7 @@ func (x *execution) plannedTemplate(cluster string, set *regions.StatefulSetStat
 	return x.first[key]
 }
 
-// dueSets lists the StatefulSets whose overlay is still to be applied, as cluster/name: until then they have their
-// former template.
+// dueSets returns, as cluster/name, the StatefulSets that keep their previous template until a step applies their overlay.
 func dueSets(plan *planner.Plan) map[string]bool {
 	due := map[string]bool{}
 	for _, s := range plan.Steps {
@@ -68,16 +67,14 @@ func (x *execution) isDue(cluster, pool string) bool {
 	return x.due[cluster+"/"+pool] || x.anew[cluster+"/"+pool]
 }
 
-// applied notes that a StatefulSet's overlay has been applied.
 func (x *execution) applied(cluster, pool string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	delete(x.due, cluster+"/"+pool)
 }
 
-// guardSets ends the run as soon as somebody changes a pod template, takes replicas away, or deletes a StatefulSet. A
-// changed template would be rolled out to the replicas that were already updated, one after the other and without
-// asking the database, so their partition is held first: that moves no pod.
+// guardSets aborts the run as soon as another client changes a pod template, or scales down or deletes a StatefulSet. A changed template
+// would roll out to the already updated replicas without health checks, so their partition is pinned first, which restarts no pods.
 func (x *execution) guardSets(ctx context.Context, abort context.CancelCauseFunc) {
 	for {
 		v, changed := x.fleet.look()
@@ -103,8 +100,8 @@ func (x *execution) guardSets(ctx context.Context, abort context.CancelCauseFunc
 	}
 }
 
-// holdForeign holds a pool whose template somebody else has changed, and returns why the run must end. It looks again
-// first, since a watch may be older than the run's own writes.
+// holdForeign pins the partition if the template has drifted, and returns why the run must stop. It re-reads the cluster first, because a
+// watch may lag behind the run's own writes.
 func (x *execution) holdForeign(ctx context.Context, cluster, pool string) error {
 	p := stepBase{
 		execution: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "Pin the partition of StatefulSet " +
@@ -121,15 +118,15 @@ func (x *execution) holdForeign(ctx context.Context, cluster, pool string) error
 		return p.setRollout(ctx, seen, set, set.Replicas, set.Replicas)
 	})
 	if foreign == nil {
-		return nil // even if the cluster cannot be asked: the steps say so
+		return nil // the steps report an unreachable cluster
 	}
 	return errors.Join(foreign, err)
 }
 
-// scaledIn is the error of a StatefulSet from which somebody took replicas while a run lasted.
+// scaledIn is the error of a StatefulSet that another client scaled down during a run.
 type scaledIn struct{ error }
 
-// complete fails if somebody has taken replicas away from a set since the run began.
+// complete fails if another client has scaled a StatefulSet down since the run began.
 func (x *execution) complete(cluster string, set *regions.StatefulSetState) error {
 	key := cluster + "/" + set.Name
 	x.mu.Lock()
@@ -155,7 +152,6 @@ func (x *execution) complete(cluster string, set *regions.StatefulSetState) erro
 		set.Replicas, when)}
 }
 
-// ends tells whether the run itself ends the replicas of a set.
 func (x *execution) ends(cluster, pool string) bool {
 	return slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
 		return s.Traits().Replicas == planner.Ends && slices.ContainsFunc(s.Payload.Targets, func(id regions.ReplicaID) bool {
@@ -164,19 +160,18 @@ func (x *execution) ends(cluster, pool string) bool {
 	})
 }
 
-// makes notes that this run makes a pool's StatefulSet.
 func (x *execution) makes(cluster, pool string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.made[cluster+"/"+pool] = true
 }
 
-// lastLook proves, once every step is done, that each replica runs what was planned.
+// lastLook checks, after the last step, that every replica runs the planned revision and image.
 func (x *execution) lastLook(ctx context.Context) error {
 	if slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
 		return s.Payload.LoseDisk || s.Payload.Replaces || s.Traits().AsTheyWere
 	}) {
-		return nil // this run was not to update any replica
+		return nil // this run updates no replicas
 	}
 	clusters := x.clusters()
 	look := stepBase{execution: x, step: planner.Step{ID: "last-look", Summary: "Verify the revision and image of every replica"}}
@@ -188,7 +183,7 @@ func (x *execution) lastLook(ctx context.Context) error {
 				for i := range state.StatefulSets {
 					set := &state.StatefulSets[i]
 					if planner.Released(state, *set) {
-						continue // its controller rolls out what others change
+						continue // its controller rolls out changes by itself
 					}
 					if err := x.asPlanned(state.Cluster, set); err != nil {
 						return nil, err
@@ -209,8 +204,8 @@ func (x *execution) lastLook(ctx context.Context) error {
 	return nil
 }
 
-// unproved says which replicas of a set do not run its newest template yet. It fails for a pod that was given another
-// image by hand: that one stays as it is, whatever its revision says.
+// unproved lists the replicas that do not run the newest template yet. It fails for a pod whose image was edited directly, because the
+// controller never corrects that.
 func (x *execution) unproved(state regions.ClusterState, set regions.StatefulSetState) ([]string, error) {
 	if set.ObservedGeneration < set.Generation {
 		return []string{fmt.Sprintf("the StatefulSet controller in %s to observe the latest generation of %s", state.Cluster,

@@ -13,10 +13,9 @@ import (
 // pools changes the StatefulSets and pods of the step's cluster, and journals each write.
 type pools struct{ stepBase }
 
-// setRollout writes replicas and partition under the resourceVersion that was seen, and journals what was there before
-// and what it wrote.
+// setRollout writes both fields with a resourceVersion precondition, and journals the old and new values.
 func (p pools) setRollout(ctx context.Context, seen view, set *regions.StatefulSetState, replicas, partition int) error {
-	if partition < set.Partition || replicas > set.Replicas { // its controller makes pods now
+	if partition < set.Partition || replicas > set.Replicas { // the controller will create pods
 		if err := p.asPlanned(p.step.Cluster, set); err != nil {
 			return err
 		}
@@ -33,8 +32,7 @@ func (p pools) setRollout(ctx context.Context, seen view, set *regions.StatefulS
 	return p.wrote("StatefulSet/"+set.Name, version)
 }
 
-// onFresh acts on a fresh picture of one pool of the step's cluster, and tries again if the set has changed in between
-// or is not ready for the act.
+// onFresh re-reads a StatefulSet and calls act, and retries on ErrConflict or a pendingError.
 func (p pools) onFresh(ctx context.Context, pool string, act func(context.Context, view, *regions.StatefulSetState) error) error {
 	return p.until(ctx, time.Second, func(ctx context.Context, seen view) error {
 		set, err := poolIn(seen, p.step.Cluster, pool)
@@ -45,7 +43,7 @@ func (p pools) onFresh(ctx context.Context, pool string, act func(context.Contex
 	})
 }
 
-// until looks at the step's cluster again and again, until do has no more reason to (notYet, ErrChanged).
+// until re-reads the step's cluster and calls do, until do returns neither ErrConflict nor a pendingError.
 func (p pools) until(ctx context.Context, recheck time.Duration, do func(context.Context, view) error) error {
 	clusters := []string{p.step.Cluster}
 	return p.waits().poll(ctx, wait{
@@ -68,7 +66,7 @@ func poolIn(v view, cluster, pool string) (*regions.StatefulSetState, error) {
 	return set, nil
 }
 
-// recordRelease puts on record that a pool was released, or that it is held again.
+// recordRelease records whether a pool's partition is released or pinned.
 func (p pools) recordRelease(ctx context.Context, pool string, released bool) error {
 	err := p.Records.Update(ctx, p.step.Cluster, func(r *regions.Record) error {
 		pools := slices.DeleteFunc(slices.Clone(r.Database.Released), func(name string) bool { return name == pool })
@@ -86,7 +84,7 @@ func (p pools) recordRelease(ctx context.Context, pool string, released bool) er
 	return nil
 }
 
-// deletePod deletes exactly this pod; the intent is journaled.
+// deletePod deletes the pod with a UID precondition. The caller has journaled the intent.
 func (p pools) deletePod(ctx context.Context, pod regions.PodState) error {
 	if err := p.Pods.Delete(ctx, p.step.Cluster, pod); err != nil {
 		return fmt.Errorf("cannot delete pod %s: %w", pod.ID, err)

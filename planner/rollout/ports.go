@@ -11,20 +11,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ErrChanged is returned by writes under a resourceVersion precondition when the
-// object has changed since: the engine looks again and decides anew.
+// ErrChanged is returned by a write whose precondition failed. The engine then re-reads the cluster and decides again.
 var ErrChanged = errors.New("the object has changed since it was read")
 
-// Observer sees clusters.
+// Observer reads and watches clusters.
 type Observer interface {
-	// Observe reads the cluster's state now, consistently.
+	// Observe returns a consistent read of the cluster's current state.
 	Observe(ctx context.Context, cluster string) (regions.ClusterState, error)
-	// Watch delivers the newest state after every change, until ctx ends. A slow reader misses states in between, but
-	// never the last one.
+	// Watch delivers the newest state after every change, until ctx is cancelled. A slow reader misses intermediate states, but never the
+	// last one.
 	Watch(ctx context.Context, cluster string) <-chan Snapshot
 }
 
-// Snapshot is a cluster's newest state, or why there is none.
+// Snapshot is a cluster's newest state, or the error that prevented reading it.
 type Snapshot struct {
 	State regions.ClusterState
 	Err   error
@@ -37,30 +36,30 @@ type Objects interface {
 	Delete(ctx context.Context, cluster string, ref regions.ObjectRef) error
 }
 
-// Takeover says which fields of other managers an apply may take.
+// Takeover specifies which fields of other field managers an apply may take over.
 type Takeover struct {
 	Equal    bool     // fields that already have the value that is applied
 	Managers []string // fields of these managers, whatever their value
 }
 
-// Removal deletes for good what has data in the clusters.
+// Removal permanently deletes the objects that run the database or hold its data.
 type Removal interface {
-	// End deletes exactly this StatefulSet (UID and resourceVersion are preconditions). Its pods end with their own grace period.
+	// End deletes a StatefulSet with UID and resourceVersion preconditions. Its pods terminate with their own grace period.
 	End(ctx context.Context, cluster string, set regions.StatefulSetState) error
-	// EraseClaim deletes a volume claim. It is no error if that is gone already.
+	// EraseClaim deletes a PVC. It succeeds if the PVC is already gone.
 	EraseClaim(ctx context.Context, cluster, name string) error
 }
 
-// StatefulSets writes the pools.
+// StatefulSets creates StatefulSets, and writes their replica count and partition.
 type StatefulSets interface {
-	// Install creates a StatefulSet with its partition held, and without a replica. If pods run that no StatefulSet
-	// owns, it gets as many replicas as it needs for all of them, so that its controller takes them up.
+	// Install creates a StatefulSet with a pinned partition. It has zero replicas or, if there are orphaned pods, enough for its
+	// controller to adopt them.
 	Install(ctx context.Context, cluster string, object map[string]any, partition int) error
 	// SetRollout sets replicas and partition as field manager quorate-rollout, under
 	// a resourceVersion precondition, and returns the new resourceVersion.
 	SetRollout(ctx context.Context, cluster, pool string, replicas, partition int, resourceVersion string) (string, error)
-	// Release gives the partition up and keeps replicas as they are, under a
-	// resourceVersion precondition, and returns the new resourceVersion.
+	// Release drops ownership of the partition and keeps the replica count, with a resourceVersion precondition. It returns the new
+	// resourceVersion.
 	Release(ctx context.Context, cluster, pool string, replicas int, resourceVersion string) (string, error)
 }
 
@@ -71,62 +70,58 @@ type Pods interface {
 	Exec(ctx context.Context, id regions.ReplicaID, argv []string) (ExecResult, error)
 }
 
-// ExecResult is what a command in a container printed and how it ended.
+// ExecResult is the output and exit code of a command in a container.
 type ExecResult struct {
 	Stdout, Stderr string
-	ExitCode       int // -1 if the server does not tell
+	ExitCode       int // -1 if the API server did not report it
 }
 
-// Output converts the result for the package that reads what databases print.
+// Output converts the result for package answers, which parses database output.
 func (r ExecResult) Output() answers.Output {
 	return answers.Output{Stdout: r.Stdout, Stderr: r.Stderr, ExitCode: r.ExitCode}
 }
 
-// Records keeps what quorate writes down in each cluster.
+// Records updates quorate's state ConfigMap in each cluster.
 type Records interface {
 	Update(ctx context.Context, cluster string, change func(*regions.Record) error) error
 }
 
-// Leases keeps a second run out of each cluster.
+// Leases manages the Leases that make up the deployment lock.
 type Leases interface {
-	// Acquire takes the Lease, and calls waiting with what it waits for, in words. It fails if another run that is
-	// alive has the Lease.
+	// Acquire acquires the Lease, and calls waiting with a message if it has to wait. It fails if another live run holds the Lease.
 	Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error
 	Renew(ctx context.Context, cluster, holder string) error
 	Release(ctx context.Context, cluster, holder string) error
 }
 
-// Evictions keeps others, such as a drain of a node, from evicting replicas.
+// Evictions keeps other clients, such as a node drain, from evicting replicas.
 type Evictions interface {
-	// Hold has evictions in a cluster refused until Release, or for two minutes if that never comes. It returns
-	// the replicas whose eviction was allowed before and which do not terminate yet.
+	// Hold blocks evictions in a cluster until Release, or for at most two minutes. It returns the replicas whose eviction was already
+	// admitted but which are not terminating yet.
 	Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error)
 	Release(ctx context.Context, cluster string) error
 }
 
-// Authority is the name servers of the zone, asked over the wire.
+// Authority queries the authoritative servers of the DNS zone.
 type Authority interface {
-	// Lookup returns the addresses that every name server gives for a name; it fails
-	// if one does not answer authoritatively, or if they disagree.
+	// Lookup returns the addresses for a name. It fails if a server does not answer authoritatively, or if the servers disagree.
 	Lookup(ctx context.Context, name string) ([]string, error)
-	// Answers tells whether every ready replica of the name server inside the cluster answers
-	// for the zone and has read every cluster; the error says what does not.
+	// Answers returns an error unless every ready pod of the cluster's DNS server serves the DNS zone and has read every cluster.
 	Answers(ctx context.Context, cluster string) error
 }
 
-// Credentials lets the name servers inside the clusters watch one another.
+// Credentials issues the tokens with which in-cluster DNS servers watch the other clusters.
 type Credentials interface {
-	// Issue gives the name server of a cluster new tokens for the peers, and keeps those that it has for other clusters
-	// of the topology. What was issued before an error is kept.
+	// Issue gives a cluster's DNS server new tokens for the peers, and keeps its tokens for the topology's other clusters. Tokens issued
+	// before an error are kept.
 	Issue(ctx context.Context, cluster string, peers []string) error
 }
 
-// Certificates gives the replicas the certificates by which they know one another. No key ever passes through the
-// engine.
+// Certificates issues the replicas' TLS certificates. Private keys never pass through the engine.
 type Certificates interface {
 	// Issue gives the replicas of a cluster new certificates.
 	Issue(ctx context.Context, cluster string, generation int) error
-	// Shown tells whether a replica shows its clients the certificate that the cluster has for it.
+	// Shown reports whether a replica presents the cluster's current certificate to its clients.
 	Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
 }
 
@@ -135,7 +130,7 @@ type Journal interface {
 	Append(journal.Entry) error
 }
 
-// Ports are everything through which the engine touches the world.
+// Ports holds all of the engine's external dependencies.
 type Ports struct {
 	Observer     Observer
 	Objects      Objects
@@ -144,25 +139,25 @@ type Ports struct {
 	Records      Records
 	Leases       Leases
 	Evictions    Evictions
-	Fence        Fence // nil: Leases alone keep others out
+	Fence        Fence // if nil, only the Leases exclude other runs
 	Authority    Authority
 	Credentials  Credentials
 	Certificates Certificates
-	Files        CertificateFiles // nil: nobody can look into the replicas
-	HandingOn    HandingOn        // nil: no plan may hand on what cert-manager issued
-	Own          OwnCertificates  // nil: nobody can see those of a new member
-	Faults       Faults           // nil: no plan may have any
-	Removal      Removal          // nil: no plan may destroy anything
-	MemberLists  MemberLists      // nil: runs write no list of members
-	Volumes      Volumes          // nil: no plan may give up a disk
-	Resizing     Resizing         // nil: no plan may change the size of a volume
-	Disposal     Disposal         // nil: no plan may delete a disk that was given up
-	Retention    Retention        // nil: a cancelled replacement leaves its PVs retained, and no removed cluster is recorded
-	Deletions    Deletions        // nil: no step waits for finalizers
-	Withdrawal   Withdrawal       // nil: no cluster may leave
+	Files        CertificateFiles // if nil, the files in pods are not checked
+	HandingOn    HandingOn        // required to distribute certificates from cert-manager
+	Own          OwnCertificates  // if nil, a new member's certificates are not checked
+	Faults       Faults           // required for drills
+	Removal      Removal          // required to delete StatefulSets and PVCs
+	MemberLists  MemberLists      // required to write member lists
+	Volumes      Volumes          // required to retain volumes
+	Resizing     Resizing         // required to expand volumes
+	Disposal     Disposal         // required to delete retained volumes
+	Retention    Retention        // if nil, a cancelled replacement leaves its PVs retained, and no removed cluster is recorded
+	Deletions    Deletions        // if nil, no step waits for finalizers
+	Withdrawal   Withdrawal       // required to remove clusters
 	Journal      Journal
 	Now          func() time.Time
-	// Clock is how time passes while the run waits; nil: as on this machine. Now must tell the same time.
+	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.
 	Clock *clock.Clock
 	// Emit receives every event of the run, in order; it must not block for long.
 	Emit func(Event)

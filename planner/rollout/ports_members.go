@@ -6,27 +6,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// MemberLists writes what replicas with empty disks are told as they start.
+// MemberLists writes the member list ConfigMap, which replicas with empty volumes read at startup.
 type MemberLists interface {
-	// Write writes the list of a cluster if that still has the list's resourceVersion, or creates it if that is empty. Otherwise the
-	// error is ErrChanged.
+	// Write updates the list with its resourceVersion as a precondition, or creates it if that is empty. On a conflict it returns
+	// ErrConflict.
 	Write(ctx context.Context, cluster string, list regions.MemberList) error
 }
 
-// Volumes keeps the disks that replicas give up. The engine calls the methods in this order, and each of them as often as it likes. None
-// of them touches a volume that belongs to another claim than the disk's former or its kept one.
+// Volumes retains the volumes of removed or replaced replicas. The engine calls the methods in this order, and may repeat each. None of
+// them changes a PV that is bound to a PVC other than the disk's original or retained one.
 type Volumes interface {
-	// Retain makes the disk's volume outlive its claim, notes on the volume what the later calls need, and reads it back. It is no error
-	// if there is no volume.
+	// Retain sets the PV's reclaim policy to Retain, annotates it for the later calls, and reads it back. It succeeds if there is no PV.
 	Retain(ctx context.Context, cluster string, disk regions.GivenUp) error
-	// GiveUp deletes exactly this claim (UID precondition), which goes once no pod uses it. It is no error if it is gone, or going.
+	// GiveUp deletes the PVC with a UID precondition. It succeeds if the PVC is already terminating or gone.
 	GiveUp(ctx context.Context, cluster string, disk regions.GivenUp) error
-	// Keep points the volume at the claim disk.KeptName() in one write, and then makes that claim. The former claim must be gone. It is
-	// no error if there is no volume.
+	// Keep points the PV's claimRef at the retained PVC name in one write, and then creates that PVC. The original PVC must be gone. It
+	// succeeds if there is no PV.
 	Keep(ctx context.Context, cluster string, disk regions.GivenUp) error
 }
 
-// Retention finds retained PVs, and undoes Volumes.Retain.
+// Retention finds retained PVs, and undoes VolumeRetainer.Retain.
 type Retention interface {
 	// Find observes a cluster, including ClusterState.Retained. It may be a cluster that has just been removed.
 	Find(ctx context.Context, cluster string) (regions.ClusterState, error)

@@ -6,11 +6,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Resizing changes the sizes of volumes, and of those that a StatefulSet makes.
+// Resizing changes the size of PVCs and of a StatefulSet's volumeClaimTemplates.
 type Resizing interface {
-	// Grow has exactly this claim (UID precondition) ask for another size. It changes nothing else.
+	// Grow changes only the PVC's storage request, with a UID precondition.
 	Grow(ctx context.Context, cluster string, claim regions.ClaimState, size string) error
-	// Orphan deletes exactly this StatefulSet (UID and resourceVersion are preconditions, else ErrChanged), and leaves its pods, claims
-	// and revisions. The set is among ClusterState.Ending until the garbage collector has let go of all of them.
+	// Orphan deletes a StatefulSet with UID and resourceVersion preconditions (else ErrConflict), and keeps its pods, PVCs and revisions.
+	// It stays in ClusterState.Ending until the garbage collector has orphaned them.
 	Orphan(ctx context.Context, cluster string, set regions.StatefulSetState) error
 }

@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// quorum asks the database whether it has one.
+// quorum checks whether the database has a quorum.
 type quorum struct{ stepBase }
 
-// mayServe looks at all clusters anew, evacuated ones too, asks the database in every pod that may run, and says why it
-// may have a quorum; empty: it certainly has none. Replicas that this run has just started are not asked: they cannot
-// answer yet, and nobody served before them.
+// mayServe re-reads all clusters, including evacuated ones, and queries every pod that may be running. It returns why the database may
+// have a quorum, or "" if it certainly has none. Replicas that this run has just started are skipped, because they cannot respond yet and
+// nothing served before them.
 func (q quorum) mayServe(ctx context.Context) string {
 	v := q.observeAll(ctx, q.plan.Answering())
 	silent := slices.Concat(q.plan.Unreachable(), slices.Sorted(maps.Keys(v.errs)))
@@ -34,7 +34,6 @@ func (q quorum) withoutOwn(running []regions.ReplicaID) []regions.ReplicaID {
 	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.again[id] })
 }
 
-// ask runs a hook that changes nothing in a replica.
 func (q quorum) ask(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
 	argv := hook.Command(q.database().dialled(id), q.Profile.SeedPort)
 	result, err := q.database().exec(ctx, id, argv, hook.TimeoutDuration())

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/kustomize/answers"
 )
 
-// The last lines of CockroachDB only say that a command failed, and etcdctl logs before it speaks.
+// CockroachDB's last lines only say that a command failed, and etcdctl prints JSON logs before its error.
 func TestARefusalSaysWhy(t *testing.T) {
 	for why, stderr := range map[string]string{
 		"not enough nodes": "ranges blocking decommission detected\nn3 has 65 replicas blocked with error: \"not enough nodes\"\n\n" +

@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// requireQuorumToDiscard is a reason to wait while the database has no quorum and one of these volumes may be intact: it could be the copy
-// that restores the quorum. The plan checked this too, but replicas may have failed since. A quorum-group database has removed the member
-// by now, which took a quorum.
+// requireQuorumToDiscard returns a pendingError while the database has no quorum and one of these volumes may be intact, since it could
+// be the copy that restores the quorum. The plan checked this too, but replicas may have failed since. A quorum-group database has
+// removed the member by now, which required a quorum.
 func (b stepBase) requireQuorumToDiscard(seen view, disks []regions.GivenUp) error {
 	id := b.step.Payload.Targets[0]
 	intact := slices.ContainsFunc(disks, func(disk regions.GivenUp) bool {

@@ -7,14 +7,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// returning is an emptied cluster whose replicas are brought back.
+// returning tracks the recreation of the replicas of a cluster that lost all of them.
 type returning struct {
 	*execution
 	cluster string
 }
 
-// begins records how many replicas the database counts on. Once some of them have a disk again, nothing else shows that
-// the others existed too.
+// begins records how many replicas the database expects. Once some have a volume again, nothing else shows that the others existed.
 func (b returning) begins(r *regions.Record) {
 	r.Returning = map[string]int{}
 	for _, pool := range b.pools() {
@@ -22,7 +21,7 @@ func (b returning) begins(r *regions.Record) {
 	}
 }
 
-// ended removes from the record the pools whose replicas have all been started since.
+// ended removes the pools whose replicas have all been started from the state ConfigMap.
 func (b returning) ended(r *regions.Record) {
 	if len(r.Returning) == 0 {
 		return

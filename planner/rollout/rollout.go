@@ -1,13 +1,12 @@
-// Package rollout runs a plan.
+// Package rollout is the engine that executes a plan. Start reading at [Run]. step_registry.go maps each kind of step to its
+// implementation, guard.go has the safety checks, and port_interfaces.go has the interfaces to the clusters.
 //
-// For every step: observe (is it done already? then skip it, and say so), guard (does the run have the lock? does live
-// health still allow the step?), journal the intent, act, verify by watching, journal the outcome. A wait always says
-// what it waits for.
+// Every step has the same stages: observe (skip it if it is already done), guard (check the lock and live health), journal the intent,
+// act, verify, and journal the outcome. Every wait reports what it is waiting for.
 //
-// The engine never trusts the plan's picture of health, only fresh consistent reads of every cluster taken right before
-// a disruptive write. It writes under resourceVersion and UID preconditions, so a decision made on an old picture fails
-// instead of acting. And every act is idempotent, so after a crash at any instant the same plan, or a new one, goes on
-// from what is there.
+// The engine does not trust the health recorded in the plan. It re-reads every cluster immediately before a disruptive write, and writes
+// with resourceVersion and UID preconditions, so a decision based on a stale read fails. Every action is idempotent, so the same plan or
+// a new one can resume after a crash at any point.
 package rollout
 
 import (
@@ -24,44 +23,42 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ErrStopped ends a run that was asked to stop after the current step. The same
-// command goes on later.
+// ErrStopped is the error of a run that was asked to stop after the current step. Re-running the command resumes it.
 var ErrStopped = errors.New("stopped after the current step, as requested")
 
 // Work is what a run needs besides its plan.
 type Work struct {
-	Run      string // the run's ID, unique
+	Run      string // a unique run ID
 	Topology *regions.Topology
 	Profile  kustomize.Profile
 	Desired  map[string][]map[string]any // built objects, per cluster
 	Slots    []regions.ReplicaID
-	// Templates are the pod templates that were planned (planner.PlannedTemplates): nothing else is rolled out. For a
-	// pool that is missing here, it is the first template that its controller sees.
+	// Templates are the planned pod templates ([planner.PlannedTemplates]); no others are rolled out. For a pool without an entry, the
+	// first template that its controller observes is used.
 	Templates planner.Templates
-	// Former are the templates of the topology on record, for pods that run without a StatefulSet
-	// (planner.NeedsFormer).
+	// Former has the pod templates of the recorded topology, for adopting orphaned pods ([planner.NeedsFormer]).
 	Former planner.Templates
-	// By says, for the record, who runs it, by which command and version of quorate; the engine adds the rest.
+	// By identifies the user, command and quorate version for the run history. The engine fills in the rest.
 	By regions.RunRecord
-	// Changes are what the plan sets out to change (planner.WhatChanges), for the clusters to keep.
+	// Changes are the plan's intended changes ([planner.WhatChanges]), for the run history.
 	Changes []regions.Change
-	// TopologyText is the topology that By.Topology identifies, for the clusters to keep; empty: they keep none.
+	// TopologyText is the topology that By.Topology identifies, for the run history. If empty, none is stored.
 	TopologyText string
-	// Trusted says whom the replicas trust, for clusters that do not have that on record (planner.TrustUnrecorded).
+	// Trusted has the replicas' CA bundle for each cluster that has not recorded it ([planner.TrustUnrecorded]).
 	Trusted map[string]string
-	// Stop, once it is closed, asks the run to end after the current step.
+	// Closing Stop asks the run to stop after the current step.
 	Stop <-chan struct{}
-	// LeaseTTL is how long a dead run keeps others out.
+	// LeaseTTL is how long a crashed run blocks other runs.
 	LeaseTTL time.Duration
-	// Term is what the clusters said of former runs when the plan was made.
+	// Term is the lock's term as observed at planning time.
 	Term regions.Term
-	// Heartbeat is how often a wait repeats what it waits for; 0: every 30 seconds.
+	// Heartbeat is how often a wait repeats its message. The default is 30 seconds.
 	Heartbeat time.Duration
-	// GoesOn tells whether a new plan would make progress in the other clusters while one does not answer. The run then
-	// ends, so that its caller can make that plan; nil: it waits for the cluster as long as for anything else.
+	// GoesOn reports whether a new plan would make progress while the given cluster is unreachable. If so, the run stops so that its
+	// caller can build that plan. If nil, the run waits for the cluster until the usual timeout.
 	GoesOn func(ctx context.Context, silent string) bool
-	// ByHand says that no caller makes that plan by itself. The run then goes on waiting, and says that the same
-	// command would go on.
+	// ByHand means that the caller does not build that plan automatically. The run then keeps waiting, and reports that re-running the
+	// command would continue.
 	ByHand bool
 }
 
@@ -81,21 +78,21 @@ type execution struct {
 	excused     excused
 
 	mu     sync.Mutex
-	number map[string]int             // step → its place
+	number map[string]int             // step ID → position, from 1
 	due    map[string]bool            // StatefulSets whose overlay is still to be applied, as cluster/name
-	sizes  map[string]int             // the most replicas that each StatefulSet had
-	made   map[string]bool            // StatefulSets that this run made, as cluster/name
-	anew   map[string]bool            // StatefulSets that this run is deleting around their pods, to make them anew
-	first  map[string]map[string]any  // the first pod template seen of each StatefulSet whose template the plan does not know
-	again  map[regions.ReplicaID]bool // replicas that this run has started again
+	sizes  map[string]int             // the highest replica count seen for each StatefulSet
+	made   map[string]bool            // StatefulSets that this run created, as cluster/name
+	anew   map[string]bool            // StatefulSets that this run is recreating without deleting their pods
+	first  map[string]map[string]any  // the first pod template seen, if the plan has none
+	again  map[regions.ReplicaID]bool // missing replicas that this run has started
 	// offlineOnly has the StorageClasses whose driver refused to expand an attached volume during this run, as cluster/class.
 	offlineOnly map[string]bool
-	// placed has the rules of the database once the run has seen its data spread; nil: those of the plan hold.
+	// rebalancedRules replaces the plan's replication rules once the run has seen the data rebalanced.
 	placed atomic.Pointer[[]regions.Replication]
 }
 
-// Run executes the plan to its end, or says where it stopped and what to do. The
-// plan must not be refused. Clusters that did not answer when it was made are left alone, and their replicas count as down.
+// Run executes a plan, or returns where it stopped and what to do next. The plan must have no refusals. Clusters that were unreachable at
+// planning time are skipped, and their replicas count as down.
 func Run(ctx context.Context, ports Ports, work Work, plan *planner.Plan) error {
 	if len(plan.Refusals) > 0 {
 		return fmt.Errorf("cannot run a refused plan: %s", regions.OneLine(plan.Refusals[0].Message))
@@ -130,7 +127,7 @@ func Run(ctx context.Context, ports Ports, work Work, plan *planner.Plan) error 
 	return errors.Join(err, x.Journal.Append(journal.Entry{Event: journal.RunEnded, Detail: detail}))
 }
 
-// run does the preamble (namespaces, then Leases), the steps and the epilogue.
+// run creates the namespaces, acquires the lock, runs the steps and records the result.
 func (x *execution) run(asked context.Context) error {
 	ctx, abort := context.WithCancelCause(asked)
 	cancel := func() { abort(nil) }
@@ -138,7 +135,7 @@ func (x *execution) run(asked context.Context) error {
 	if err := x.namespaces(ctx); err != nil {
 		return err
 	}
-	x.Ports = locked{x.Ports, x.lock}.writers() // before Leases are renewed beside the steps
+	x.Ports = locked{x.Ports, x.lock}.writers() // before the Lease renewals start to read x.Ports
 	x.Records = carrying{x.Records, x.told}
 	release, err := x.takeLock(ctx)
 	if err != nil {
@@ -176,7 +173,7 @@ func (x *execution) run(asked context.Context) error {
 	return nil
 }
 
-// namespaces runs the namespace steps: Leases need a namespace to live in.
+// namespaces runs before the lock is acquired, because a Lease needs a namespace.
 func (x *execution) namespaces(ctx context.Context) error {
 	for _, s := range x.plan.Steps {
 		if !s.Traits().First {
@@ -189,8 +186,8 @@ func (x *execution) namespaces(ctx context.Context) error {
 	return nil
 }
 
-// clusters lists those that the run works on, in the plan's order: they answered when the plan was made, and are not
-// evacuated. One that leaves is among them until its Lease goes.
+// clusters returns the clusters that were reachable at planning time and are not evacuated, in plan order. A removed cluster is included
+// until its Lease is retired.
 func (x *execution) clusters() []string {
 	out := make([]string, 0, len(x.plan.Clusters))
 	for _, c := range x.plan.Clusters {
@@ -201,8 +198,8 @@ func (x *execution) clusters() []string {
 	return out
 }
 
-// markInstalled records that the first installation ended, in every cluster: from
-// then on the promises are in force even while nothing serves.
+// markInstalled records in every cluster that the first installation has finished. From then on the survival goal applies, even while no
+// replica serves.
 func (x *execution) markInstalled(ctx context.Context) error {
 	if x.plan.Promise.InForce || x.plan.Destroys || x.plan.Discards {
 		return nil // the apply step recorded it
@@ -224,7 +221,6 @@ func (x *execution) markInstalled(ctx context.Context) error {
 	return x.Journal.Append(journal.Entry{Event: journal.StepDone, Step: "installed"})
 }
 
-// timeout is the deadline of each wait.
 func (x *execution) timeout() time.Duration { return x.Topology.Spec.Rollout.TimeoutDuration() }
 
 func (x *execution) emit(e Event) {

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// roster reads and changes the database's own list of its members, always through replicas that stay.
+// roster reads and changes the database's member list, always through replicas that are not being added, removed or replaced.
 type roster struct {
 	stepBase
 	alarms bool // also read which members have a corruption alarm
@@ -24,10 +24,9 @@ func (b stepBase) roster() roster { return roster{stepBase: b} }
 
 func (r roster) withAlarms() roster { return roster{stepBase: r.stepBase, alarms: true} }
 
-// memberRecheck is how often the list is read while a member is expected to start or to catch up.
 const memberRecheck = 500 * time.Millisecond
 
-// lists wraps the action of a step that needs the list.
+// lists wraps an action's constructor so that it returns nil if the profile cannot list members.
 func lists(run func(stepBase) action) func(stepBase) action {
 	return func(b stepBase) action {
 		if b.Profile.Members.List == nil {
@@ -37,8 +36,8 @@ func lists(run func(stepBase) action) func(stepBase) action {
 	}
 }
 
-// witnesses returns one replica of every cluster that is up and stays. If there is none at all, as during a corruption alarm, it
-// returns running ones instead.
+// witnesses returns one ready, remaining replica of every cluster. If there is none at all, as during a corruption alarm, it returns
+// running ones instead.
 func (r roster) witnesses(seen view) []regions.ReplicaID {
 	unready := r.Profile.Members.Recovery != nil && r.noneReady(seen)
 	var out []regions.ReplicaID
@@ -63,13 +62,13 @@ func (r roster) noneReady(seen view) bool {
 	})
 }
 
-// read returns the list that most clusters give. Its error is a reason to look again.
+// read returns the member list that a majority of clusters reports. Its error is a pendingError.
 func (r roster) read(ctx context.Context, seen view) (regions.DatabaseMembers, error) {
 	return r.readFrom(ctx, seen, r.witnesses(seen))
 }
 
-// readElsewhere is read in the other regions alone, if the database has replicas there: a region that is cut off may believe in a
-// change of which the others never hear.
+// readElsewhere queries only the other regions, if the database has replicas there. A partitioned region may report a change that the
+// others never receive.
 func (r roster) readElsewhere(ctx context.Context, seen view, region string) (regions.DatabaseMembers, error) {
 	home := func(id regions.ReplicaID) bool { return r.Topology.RegionOf(id.Cluster) == region }
 	witnesses := r.witnesses(seen)
@@ -86,7 +85,7 @@ func (r roster) readFrom(ctx context.Context, seen view, witnesses []regions.Rep
 	for i, id := range witnesses {
 		group.Go(func() error { said[i], errs[i] = r.ask(ctx, id); return nil })
 	}
-	_ = group.Wait() // each goroutine fills its own slot
+	_ = group.Wait() // errors are in errs
 	said = slices.DeleteFunc(said, func(m regions.DatabaseMembers) bool { return m == nil })
 	members, agreed := regions.AgreedMembers(said)
 	switch {
@@ -118,7 +117,7 @@ func (r roster) ask(ctx context.Context, id regions.ReplicaID) (regions.Database
 	}, watched.all()...)
 }
 
-// until looks at all clusters and reads the list, again and again, until do has no more reason to look again (notYet).
+// until re-reads all clusters and the member list and calls do, until do returns neither ErrConflict nor a pendingError.
 func (r roster) until(ctx context.Context, limit time.Duration, do func(context.Context, view, regions.DatabaseMembers) error) error {
 	return r.untilFresh(ctx, limit, func(ctx context.Context, seen view) error {
 		members, err := r.read(ctx, seen)
@@ -129,7 +128,7 @@ func (r roster) until(ctx context.Context, limit time.Duration, do func(context.
 	})
 }
 
-// untilFresh is until without the list.
+// untilFresh is pollMembers without the member list.
 func (b stepBase) untilFresh(ctx context.Context, limit time.Duration, do func(context.Context, view) error) error {
 	return b.waits().poll(ctx, wait{
 		clusters: b.clusters(), deadline: limit, recheck: memberRecheck,
@@ -143,7 +142,6 @@ func (b stepBase) untilFresh(ctx context.Context, limit time.Duration, do func(c
 	})
 }
 
-// now returns the list, once there is one.
 func (r roster) now(ctx context.Context) (seen view, members regions.DatabaseMembers, err error) {
 	err = r.until(ctx, r.timeout(), func(_ context.Context, v view, m regions.DatabaseMembers) error {
 		seen, members = v, m
@@ -152,19 +150,19 @@ func (r roster) now(ctx context.Context) (seen view, members regions.DatabaseMem
 	return seen, members, err
 }
 
-// change runs a command about members in a replica that stays. With about, {host} is the name of that replica instead of the one in
-// which the command runs. What may succeed later, or may have succeeded unseen, is a reason to look again.
+// change runs a membership command in a remaining replica. If subject is set, {host} is its DNS name instead of that of the executing
+// replica. A failure that is transient, or whose outcome is unknown, yields a pendingError.
 func (r roster) change(ctx context.Context, seen view, hook kustomize.Hook, about *regions.ReplicaID, members []string) error {
 	_, err := r.tell(ctx, seen, hook, about, members)
 	return err
 }
 
-// tell is change, and returns what the command printed.
+// tell is changeMembership that also returns the command's output.
 func (r roster) tell(ctx context.Context, seen view, hook kustomize.Hook, about *regions.ReplicaID, members []string) (string, error) {
 	return r.runIn(ctx, r.witnesses(seen), hook, about, members)
 }
 
-// runIn is tell through the first of the given replicas that accepts the command.
+// runIn uses the first of the given replicas that accepts the command.
 func (r roster) runIn(
 	ctx context.Context, replicas []regions.ReplicaID, hook kustomize.Hook, about *regions.ReplicaID, members []string,
 ) (string, error) {
@@ -196,7 +194,7 @@ func (r roster) runIn(
 	return "", later
 }
 
-// refusal returns why a command failed: the last lines that are meant for people. The very last one may only say that it did.
+// refusal returns the last few lines of a command's output, without JSON logs. The very last line may only say that it failed.
 func refusal(result answers.Output) string {
 	const shown = 3
 	var lines []string
@@ -208,8 +206,8 @@ func refusal(result answers.Output) string {
 	return strings.Join(lines[max(0, len(lines)-shown):], " ")
 }
 
-// given returns the members that a move has on record and that have not left. A record names only members of its own replica, or
-// dead ones whose address the database has forgotten.
+// given returns the current members that a membership change names. It accepts only members of the change's own replica, and dead ones
+// whose address the database has dropped.
 func given(members regions.DatabaseMembers, move *regions.Move) regions.DatabaseMembers {
 	if move == nil {
 		return nil
@@ -219,7 +217,7 @@ func given(members regions.DatabaseMembers, move *regions.Move) regions.Database
 	})
 }
 
-// nameless returns the dead members that the database cannot give an address for, and that no move accounts for.
+// nameless returns the dead members that have no address and that no membership change names.
 func nameless(members regions.DatabaseMembers, seen view) []string {
 	moves := regions.Moving(seen.all()...)
 	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool {
@@ -228,7 +226,7 @@ func nameless(members regions.DatabaseMembers, seen view) []string {
 	}).IDs()
 }
 
-// noteMove changes what a replica's cluster has on record of its move. The change may run several times.
+// noteMove updates a replica's entry in its cluster's state ConfigMap. change may be called several times.
 func (b stepBase) noteMove(ctx context.Context, id regions.ReplicaID, kind regions.MoveKind, change func(*regions.Move)) error {
 	err := b.Records.Update(ctx, id.Cluster, func(r *regions.Record) error {
 		move := regions.Move{Replica: id}
@@ -246,7 +244,7 @@ func (b stepBase) noteMove(ctx context.Context, id regions.ReplicaID, kind regio
 	return nil
 }
 
-// endMove takes the move of a replica off the record, together with another change.
+// endMove removes a replica's entry, and applies also in the same write.
 func (b stepBase) endMove(ctx context.Context, id regions.ReplicaID, also func(*regions.Record)) error {
 	err := b.Records.Update(ctx, id.Cluster, func(r *regions.Record) error {
 		r.EndMove(id)
@@ -261,12 +259,11 @@ func (b stepBase) endMove(ctx context.Context, id regions.ReplicaID, also func(*
 
 func nothingElse(*regions.Record) {}
 
-// joined returns the IDs of both lists, each once.
 func joined(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// healthy is a reason to look again unless the database passes its gate now.
+// healthy returns a pendingError unless the database passes its health check now.
 func (b stepBase) healthy(ctx context.Context, seen view) error {
 	if !b.gate().exists() {
 		return nil

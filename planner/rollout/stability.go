@@ -8,11 +8,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stability measures for how long nothing changed.
+// stability measures how long no pod has changed.
 type stability struct {
 	since     time.Time
 	picture   []service
-	disturbed bool // it was calm, and then was not
+	disturbed bool // the timer was reset after it had started
 }
 
 func (c *stability) disturb() {
@@ -20,7 +20,7 @@ func (c *stability) disturb() {
 	c.since = time.Time{}
 }
 
-// lasted tells for how long the picture has been as it is.
+// lasted returns how long the pods have been unchanged.
 func (c *stability) lasted(now time.Time, picture []service) time.Duration {
 	if !c.since.IsZero() && !slices.Equal(c.picture, picture) {
 		c.disturb()
@@ -31,12 +31,12 @@ func (c *stability) lasted(now time.Time, picture []service) time.Duration {
 	return now.Sub(c.since)
 }
 
-// over tells whether it has been calm for a duration, assuming that nothing has changed since the last look.
+// over assumes that nothing has changed since the last observation.
 func (c *stability) over(now time.Time, duration time.Duration) bool {
 	return !c.since.IsZero() && now.Sub(c.since) >= duration
 }
 
-// left is for how much longer nothing may change until the calm has lasted for a duration; zero while nothing is calm.
+// left returns zero while the timer is not running.
 func (c *stability) left(now time.Time, duration time.Duration) time.Duration {
 	if c.since.IsZero() {
 		return 0
@@ -44,16 +44,15 @@ func (c *stability) left(now time.Time, duration time.Duration) time.Duration {
 	return max(duration-now.Sub(c.since), time.Millisecond)
 }
 
-// service says since when a replica's pod serves, by its cluster's clock.
+// service identifies one uninterrupted period of readiness of a replica's pod, by its cluster's clock.
 type service struct {
 	replica  regions.ReplicaID
-	pod      string // its UID
+	pod      string
 	restarts int
 	since    int64
 }
 
-// restarts says which pods there are and since when they serve. Two such pictures differ if a replica went and came
-// back between two looks, which watches may skip.
+// restarts lists the pods of all expected replicas. Two results differ if a replica restarted in between, which a watch may miss.
 func restarts(v view) []service {
 	var out []service
 	for _, state := range v.all() {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// startFailures remembers since when a pod has been failing to start. Some failures
-// pass (a registry's hiccup), so each class has its own time.
+// startFailures remembers since when each pod has been failing to start. Some failures are transient, such as a registry outage, so each
+// kind has its own grace period.
 type startFailures struct {
 	timeout time.Duration
 	now     func() time.Time
@@ -22,7 +22,7 @@ func newStartFailures(timeout time.Duration, now func() time.Time) *startFailure
 	return &startFailures{timeout: timeout, now: now, since: map[string]time.Time{}}
 }
 
-// allowed is how long a failure may last; zero: as long as the wait itself.
+// allowed returns zero if the failure may last as long as the wait itself.
 func (p *startFailures) allowed(reason string) time.Duration {
 	switch reason {
 	case "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull",
@@ -34,8 +34,7 @@ func (p *startFailures) allowed(reason string) time.Duration {
 	return 0
 }
 
-// judge fails for a pod that has been failing for too long. A container that
-// crashes runs for a moment between two crashes, which is no recovery.
+// judge fails for a pod that has exceeded its grace period. A container that runs briefly between two crashes has not recovered.
 func (p *startFailures) judge(state regions.ClusterState, id regions.ReplicaID) error {
 	pod := planner.FindPod(state, id)
 	if pod == nil {
@@ -61,15 +60,14 @@ func (p *startFailures) judge(state regions.ClusterState, id regions.ReplicaID) 
 	return wontStart{err}
 }
 
-// deniesImage tells whether a registry refuses the image without a login, going by the messages of containerd and
-// CRI-O.
+// deniesImage recognises the registry authentication errors of containerd and CRI-O.
 func deniesImage(pod regions.PodState) bool {
 	return strings.Contains(pod.Waiting, "ImagePull") &&
 		regexp.MustCompile(`(?i)unauthori[sz]ed|authorization failed|access denied|authentication required|no basic auth|403 forbidden|denied:`).MatchString(pod.WaitingMessage)
 }
 
-// judgeMissing fails for a pod that its controller has been unable to create for a while: until then, a quota or a
-// policy may be lifted.
+// judgeMissing fails for a pod that its controller has been unable to create for a while. Until then, a quota or policy may still be
+// lifted.
 func (p *startFailures) judgeMissing(state regions.ClusterState, id regions.ReplicaID) error {
 	set := planner.FindSet(state, id.Pool)
 	if set == nil || set.CreateFailure == "" {
@@ -86,7 +84,7 @@ func (p *startFailures) judgeMissing(state regions.ClusterState, id regions.Repl
 	return wontStart{err}
 }
 
-// lasted tells whether something has been failing for as long as is allowed. The count begins with the first call.
+// lasted measures from its first call for a key.
 func (p *startFailures) lasted(what string, allowed time.Duration) bool {
 	first, seen := p.since[what]
 	if !seen {

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestDeniedImages checks that a missing pull secret is reported as such, and not as a wrong image. The messages are
-// those of containerd and CRI-O.
+// A missing pull secret must not be reported as a wrong image. The messages are those of containerd and CRI-O.
 func TestDeniedImages(t *testing.T) {
 	t.Parallel()
 	for message, denied := range map[string]bool{

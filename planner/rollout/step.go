@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// stepBase is what all actions share, with defaults for what an action need not do.
+// stepBase is embedded by every stepAction, and provides defaults for its optional methods.
 type stepBase struct {
 	*execution
 	step planner.Step
@@ -16,7 +16,7 @@ type stepBase struct {
 
 func (stepBase) satisfied(context.Context) (bool, string) { return false, "" }
 
-// intend journals what is about to be done, and the versions of the clusters on which that was decided.
+// intend journals the next action, and the resource versions that it is based on.
 func (b stepBase) intend(detail string, seen view) error {
 	b.told.begun(b.step.ID)
 	return b.Journal.Append(journal.Entry{
@@ -35,9 +35,7 @@ func (b stepBase) wrote(object, resourceVersion string) error {
 
 func (stepBase) verify(context.Context) error { return nil }
 
-// What a step does is split by subject: each has a type and a file of its own.
-
-// timeout is the deadline of each wait of the step.
+// timeout returns the step's own timeout, or else the topology's.
 func (b stepBase) timeout() time.Duration {
 	if within, err := time.ParseDuration(b.step.Payload.Within); err == nil {
 		return within

@@ -10,11 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// applyParallel bounds the writes that are under way at once in one cluster.
+// applyParallel bounds the concurrent writes to one cluster.
 const applyParallel = 8
 
-// applyStep brings a cluster's objects to the overlay, StatefulSets last: their
-// pods mount and use the others.
+// applyStep applies a cluster's overlay. StatefulSets come last, because their pods depend on the other objects.
 type applyStep struct{ stepBase }
 
 func (a applyStep) perform(ctx context.Context) error {
@@ -50,7 +49,7 @@ func (a applyStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// objects are the step's desired objects in the overlay's order.
+// objects returns the step's objects in overlay order.
 func (a applyStep) objects() (sets, others []map[string]any) {
 	for _, object := range a.Desired[a.step.Cluster] {
 		ref := planner.RefOf(object)
@@ -87,8 +86,8 @@ func (a applyStep) apply(ctx context.Context, object map[string]any) error {
 	return a.wrote(ref.String(), "")
 }
 
-// hold makes sure that the set's partition is held and owned by the engine, even if the plan saw no need for that: an
-// update may be unfinished, or the set not installed by quorate. Raising a partition moves no pod.
+// hold ensures that the partition is pinned and owned by the engine, even if the plan saw no need: an update may be unfinished, or
+// quorate may not have created the StatefulSet. Raising a partition restarts no pods.
 func (a applyStep) hold(ctx context.Context, pool string) error {
 	return a.pools().onFresh(ctx, pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
 		owned := slices.Contains(set.PartitionManagers, planner.RolloutManager) &&
@@ -100,7 +99,7 @@ func (a applyStep) hold(ctx context.Context, pool string) error {
 	})
 }
 
-// retireStep deletes what is no longer in the overlay, and then takes it out of the inventory.
+// retireStep deletes objects that are no longer in the overlay, and then removes them from the inventory.
 type retireStep struct{ stepBase }
 
 func (r retireStep) perform(ctx context.Context) error {
@@ -125,7 +124,7 @@ func (r retireStep) perform(ctx context.Context) error {
 	})
 }
 
-// deleteOwned deletes an object of the step's cluster, unless others use it by now.
+// deleteOwned deletes an object in the step's cluster, unless it now has another manager.
 func (b stepBase) deleteOwned(ctx context.Context, ref regions.ObjectRef) error {
 	err := b.Objects.Delete(ctx, b.step.Cluster, ref)
 	if foreign, ok := errors.AsType[interface {

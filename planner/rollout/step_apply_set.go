@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// applySet applies a StatefulSet without moving a pod. A missing one is created with its partition held, without a
-// replica or around the pods that run without it. The partition of an existing one is held before the template is
-// applied.
+// applySet restarts no pods. A missing StatefulSet is created with a pinned partition, and adopts any orphaned pods. An existing one is
+// pinned before its template is applied.
 func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	state, err := a.settled(ctx, ref.Name)
@@ -20,7 +19,7 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 		return fmt.Errorf("cannot read cluster %s before applying %s: %w", a.step.Cluster, ref, err)
 	}
 	if set := planner.FindSet(state, ref.Name); set != nil {
-		object = regions.WithVolumes(object, set.Volumes) // only a StatefulSet that is made anew gets others
+		object = regions.WithVolumes(object, set.Volumes) // volumeClaimTemplates are immutable
 	} else {
 		if len(state.Adrift(ref.Name)) == 0 {
 			a.makes(a.step.Cluster, ref.Name)
@@ -43,8 +42,8 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 	return a.apply(ctx, object)
 }
 
-// asBefore creates a StatefulSet without a replica and with its former pod template, and waits until its controller has
-// seen it. A later step applies the new template, once the replicas are back.
+// asBefore creates a StatefulSet without replicas, and waits until its controller has observed it. A later step applies the new template,
+// once the replicas are back.
 func (a applyStep) asBefore(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	state, err := a.settled(ctx, ref.Name)
@@ -52,7 +51,7 @@ func (a applyStep) asBefore(ctx context.Context, object map[string]any) error {
 		return fmt.Errorf("cannot read cluster %s before creating %s: %w", a.step.Cluster, ref, err)
 	}
 	if planner.FindSet(state, ref.Name) != nil {
-		return nil // an earlier run made it
+		return nil // an earlier run created it
 	}
 	if err := a.install(ctx, planner.WithTemplate(object, a.Former[a.step.Cluster][ref.Name]), ref); err != nil {
 		return err
@@ -60,8 +59,7 @@ func (a applyStep) asBefore(ctx context.Context, object map[string]any) error {
 	return a.known(ctx, ref.Name)
 }
 
-// settled returns the cluster's state once the StatefulSet is not being deleted: what is written to it before that goes
-// with it.
+// settled returns the cluster's state once the StatefulSet is not being deleted. Any earlier write to it would be lost.
 func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterState, error) {
 	var state regions.ClusterState
 	clusters := []string{a.step.Cluster}
@@ -82,8 +80,8 @@ func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterSta
 	return state, err
 }
 
-// known waits until the controller of a StatefulSet has seen the template with which it was made. Missing replicas are
-// made from the first template that the controller sees, even if the partition is held.
+// known waits until the controller has observed the template that a StatefulSet was created with. It creates missing replicas from the
+// first template it observes, even if the partition is pinned.
 func (a applyStep) known(ctx context.Context, pool string) error {
 	return a.pools().onFresh(ctx, pool, func(_ context.Context, _ view, set *regions.StatefulSetState) error {
 		if set.CurrentRevision == "" {
@@ -100,7 +98,7 @@ func (a applyStep) install(ctx context.Context, object map[string]any, ref regio
 	return a.wrote(ref.String(), "")
 }
 
-// wanted is the pool's final replica count, which is also the partition that holds all of it.
+// wanted returns the pool's final replica count, which is also its pinned partition.
 func (a applyStep) wanted(pool string) int {
 	c, _ := a.Topology.ClusterByName(a.step.Cluster)
 	for _, p := range a.Topology.Pools(c) {

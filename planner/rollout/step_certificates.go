@@ -9,12 +9,10 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// reloadsApart is the least time between two commands that make a replica read its files again: a kubelet takes up to a
-// minute or so to bring a changed Secret into a running pod.
+// reloadsApart is the minimum time between two reload commands to one replica. A kubelet takes about a minute to update a mounted Secret.
 const reloadsApart = 10 * time.Second
 
-// certificatesStep issues the certificates of one cluster, and waits until every replica that runs there with
-// certificates shows its new one.
+// certificatesStep issues the certificates of one cluster, and waits until each of its TLS replicas presents the new one.
 type certificatesStep struct{ stepBase }
 
 func (c certificatesStep) satisfied(ctx context.Context) (bool, string) {
@@ -53,7 +51,7 @@ func (c certificatesStep) perform(ctx context.Context) error {
 			return err
 		}
 	} else if c.due(v) == "" {
-		return nil // the replicas have been given them, and do not show them yet
+		return nil // already written, but not presented yet
 	}
 	if err := c.doubt(ctx, v); err != nil {
 		return err
@@ -64,7 +62,6 @@ func (c certificatesStep) perform(ctx context.Context) error {
 	return c.wrote("Secret/"+regions.CertificatesName(c.Topology.Metadata.Name), "")
 }
 
-// give changes what the cluster has for its replicas.
 func (c certificatesStep) give(ctx context.Context, v view) error {
 	switch cluster := c.step.Cluster; {
 	case c.step.Payload.Trust:
@@ -90,8 +87,7 @@ func (c certificatesStep) verify(ctx context.Context) error {
 	return c.prove(ctx, trusted)
 }
 
-// shown waits until every replica that runs with certificates shows its new one, and sets trusted to whom they trust
-// then.
+// shown waits until every TLS replica presents its new certificate, and sets trusted to their CA bundle.
 func (c certificatesStep) shown(ctx context.Context, trusted *string) error {
 	reloaded := map[regions.ReplicaID]time.Time{}
 	clusters := c.concerned()
@@ -116,8 +112,8 @@ func (c certificatesStep) shown(ctx context.Context, trusted *string) error {
 	})
 }
 
-// unshown says that a replica does not show its new certificate yet, and makes it read its files again if it does not
-// do so by itself.
+// unshown returns a wait message if a replica does not present its new certificate yet, and runs the profile's reload command if there is
+// one.
 func (c certificatesStep) unshown(
 	ctx context.Context, id regions.ReplicaID, state regions.CertificatesState, reloaded map[regions.ReplicaID]time.Time,
 ) []string {

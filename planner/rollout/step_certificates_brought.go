@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// concerned lists the clusters that the step has to look at: certificates that others issue are compared with those of
-// all clusters.
+// concerned returns all clusters if the certificates are issued externally, because they are compared across clusters.
 func (c certificatesStep) concerned() []string {
 	if c.Topology.BringsCertificates() {
 		return c.clusters()
@@ -22,8 +21,8 @@ func (c certificatesStep) concerned() []string {
 	return []string{c.step.Cluster}
 }
 
-// statesOf returns the states of all clusters, in their order. Doubts that this run itself put on record are left out:
-// its steps settle them before others depend on it.
+// statesOf returns the states of all clusters. It clears the unverified markers of this run, whose own steps resolve them before others
+// depend on them.
 func (c certificatesStep) statesOf(v view) []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, cluster := range c.clusters() {
@@ -36,7 +35,7 @@ func (c certificatesStep) statesOf(v view) []regions.ClusterState {
 	return out
 }
 
-// dueOfOthers says why the replicas have to be given certificates that others issued; empty: they have them.
+// dueOfOthers returns why the replicas need externally issued certificates, or "" if they have them.
 func (c certificatesStep) dueOfOthers(v view) string {
 	states := c.statesOf(v)
 	changed := certificates.Changed
@@ -44,7 +43,7 @@ func (c certificatesStep) dueOfOthers(v view) string {
 	case c.step.Payload.Trust:
 		changed = certificates.TrustChanged
 	case regions.HandsOn(c.Topology):
-		changed = certificates.IssuedAnew // other steps change whom they trust
+		changed = certificates.IssuedAnew // other steps change the CA bundle
 	}
 	if len(c.yetToIssue(states, false)) > 0 || changed(c.Topology, c.step.Cluster, states) {
 		return "new certificates were issued"
@@ -52,15 +51,14 @@ func (c certificatesStep) dueOfOthers(v view) string {
 	return ""
 }
 
-// trustsEnough tells whether a step that makes replicas trust more authorities has done so, even if they could trust
-// fewer by now.
+// trustsEnough reports whether a step that adds CAs to the bundle has done so, even if some could be dropped by now.
 func (c certificatesStep) trustsEnough(v view) bool {
 	states := c.statesOf(v)
 	return c.step.Payload.Trust && len(c.awaited(states)) == 0 && certificates.TrustsEnough(c.Topology, c.step.Cluster, states)
 }
 
-// awaited lists the certificates of all clusters that cert-manager has yet to issue. Their authority may be new to the
-// replicas of the other clusters.
+// awaited lists the certificates of all clusters that cert-manager has not issued yet. Their CA may be new to the replicas of other
+// clusters.
 func (c certificatesStep) awaited(states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
@@ -79,7 +77,7 @@ func (c certificatesStep) awaitedFile(s regions.ClusterState, file string) strin
 	return fmt.Sprintf("certificate %s to be issued in %s (see Certificate/%s)", file, s.Cluster, name)
 }
 
-// reissued lists the certificates that exist, but that do not match what cert-manager is asked for now.
+// reissued lists the certificates that exist but do not match their current Certificate spec.
 func (c certificatesStep) reissued(states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
@@ -95,9 +93,8 @@ func (c certificatesStep) reissued(states []regions.ClusterState) []string {
 	return out
 }
 
-// proveOfOthers waits until the certificates of all clusters are there and can be given to the replicas, and fails if
-// those of the step's cluster are unfit. Only certificates that it has seen may be given to them: newer ones may be
-// issued at any moment, by an authority that nobody trusts yet.
+// proveOfOthers waits until the certificates of all clusters exist and can be distributed, and fails if those of the step's cluster are
+// unusable. Only the certificates in the returned snapshot may be distributed: newer ones may come from a CA that no replica trusts yet.
 func (c certificatesStep) proveOfOthers(ctx context.Context) (v view, err error) {
 	var unfit []string
 	var states []regions.ClusterState
@@ -119,15 +116,14 @@ func (c certificatesStep) proveOfOthers(ctx context.Context) (v view, err error)
 	if err == nil && len(unfit) > 0 {
 		err = errors.New("the certificates in " + c.step.Cluster + " are not usable: " + strings.Join(unfit, "; "))
 	}
-	// the plan could not know this
+	// The plan could not warn about this.
 	if ending := planner.AuthorityEndsFirst(c.Topology, c.step.Cluster, states); err == nil && waited && ending != "" {
 		c.emit(c.stepEvent(EventNote, c.step, ending))
 	}
 	return v, err
 }
 
-// yetToIssue lists what cert-manager has yet to issue. Unfit certificates may be the former ones, so their renewal
-// counts too.
+// yetToIssue lists what cert-manager has yet to issue. Unusable certificates may be the previous ones, so it includes their renewal.
 func (c certificatesStep) yetToIssue(states []regions.ClusterState, unfit bool) []string {
 	missing := c.awaited(states)
 	if c.step.Payload.AskedAnew || unfit {
@@ -136,8 +132,8 @@ func (c certificatesStep) yetToIssue(states []regions.ClusterState, unfit bool) 
 	return missing
 }
 
-// reread waits until every replica that runs with certificates has the file that says whom it trusts, and makes it read
-// that file again. The certificate that it shows proves nothing about that: it may be the former one.
+// reread waits until every TLS replica has received the CA bundle, and then makes it reload. The certificate that a replica presents
+// proves nothing here, since it may be unchanged.
 func (c certificatesStep) reread(ctx context.Context) error {
 	reload := c.Profile.Certificates.Reload
 	if !c.Topology.BringsCertificates() || c.Files == nil || len(reload) == 0 {

@@ -11,15 +11,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nameServerRecheck is how often the name server inside a cluster is looked at again:
-// neither its credentials nor its answers are watched.
+// nameServerRecheck is needed because neither the credentials nor the responses of an in-cluster DNS server are watched.
 const nameServerRecheck = time.Second
 
-// credentialsStep lets the name server inside one cluster watch others. No token ever
-// passes through the engine.
+// credentialsStep issues the tokens with which one cluster's DNS server watches the others. Tokens never pass through the engine.
 type credentialsStep struct{ stepBase }
 
-// concerned are the clusters that the step is about, its own first.
+// concerned returns the step's own cluster first.
 func (c credentialsStep) concerned() []string {
 	return append([]string{c.step.Cluster}, c.step.Payload.Peers...)
 }
@@ -35,7 +33,6 @@ func (c credentialsStep) satisfied(ctx context.Context) (bool, string) {
 	return true, "the credentials of the DNS server in " + c.step.Cluster + " are up to date"
 }
 
-// due returns which credentials the step still has to issue.
 func (c credentialsStep) due(v view) planner.DueCredentials {
 	for _, due := range planner.CredentialsDue(c.Topology, v.all()) {
 		if due.Cluster == c.step.Cluster {
@@ -48,7 +45,7 @@ func (c credentialsStep) due(v view) planner.DueCredentials {
 	return planner.DueCredentials{Cluster: c.step.Cluster}
 }
 
-// unlooked says so if quorate may not read the credentials that the cluster has.
+// unlooked returns a wait message if quorate may not read the cluster's credentials.
 func (c credentialsStep) unlooked(v view) []string {
 	if slices.Contains(v.states[c.step.Cluster].NotLooked, regions.NotLookedCredentials) {
 		return []string{"permission to read " + c.secret() + " in " + c.step.Cluster}
@@ -100,7 +97,6 @@ func (c credentialsStep) verify(ctx context.Context) error {
 	})
 }
 
-// namesAction returns the action that waits for the name server itself, or for the names that it answers.
 func namesAction(base stepBase) action {
 	if base.step.Payload.Condition == planner.ConditionStanding {
 		return nameServerStep{base}
@@ -108,7 +104,7 @@ func namesAction(base stepBase) action {
 	return namesStep{base}
 }
 
-// nameServerStep waits until the name server inside one cluster is complete and answers.
+// nameServerStep waits until one cluster's DNS server is ready and serves the DNS zone.
 type nameServerStep struct{ stepBase }
 
 func (a nameServerStep) satisfied(ctx context.Context) (bool, string) {
@@ -127,7 +123,7 @@ func (a nameServerStep) verify(ctx context.Context) error {
 	})
 }
 
-// missing says what keeps the name server from answering, by a fresh look.
+// missing re-reads the cluster and returns why the DNS server is not serving.
 func (a nameServerStep) missing(ctx context.Context) []string {
 	clusters := []string{a.step.Cluster}
 	v := a.observeAll(ctx, clusters)

@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// initStep initialises the database once. It first records the intent in every cluster, always for the same replica
-// (slot 0, whose disk decides), so that a crash in between is noticed. Going on after it is safe: the command itself
-// answers that it was done already. The step refuses to run if any cluster records a database or cannot be asked.
+// initStep initialises the database once. It first records the intent in every cluster, always for the same replica (seed 0, whose volume
+// decides), so that a crash in between is detected. Resuming is safe, because the command reports that the database is already
+// initialised. The step does not run if any cluster records a database or is unreachable.
 type initStep struct{ stepBase }
 
 func (i initStep) target() regions.ReplicaID { return i.step.Payload.Targets[0] }
@@ -33,8 +33,8 @@ func (i initStep) perform(ctx context.Context) error {
 	return i.initialise(ctx)
 }
 
-// clear waits until every cluster says that it has no database and, if the database never served, until every replica
-// runs and has its name.
+// clear waits until every cluster confirms that it has no database and, if the database never served, until every replica runs and has
+// its DNS record.
 func (i initStep) clear(ctx context.Context) (view, error) {
 	var seen view
 	err := i.waits().poll(ctx, wait{
@@ -59,7 +59,7 @@ func (i initStep) clear(ctx context.Context) (view, error) {
 	return seen, nil
 }
 
-// notRunning are the declared replicas that do not run under their names.
+// notRunning lists the declared replicas that are not running or lack their DNS record.
 func (i initStep) notRunning(ctx context.Context, v view) []string {
 	var missing []string
 	var running []regions.ReplicaID

@@ -24,7 +24,7 @@ func (s stopStep) perform(ctx context.Context) error {
 				}
 				set := planner.FindSet(seen.states[s.step.Cluster], ref.Name)
 				if set == nil {
-					return nil, nil // an earlier run did it
+					return nil, nil // an earlier run deleted it
 				}
 				return retryChanged(s.end(ctx, seen, *set), s.step.Cluster)
 			},
@@ -36,10 +36,10 @@ func (s stopStep) perform(ctx context.Context) error {
 	return ifDenied(s.pools().until(ctx, guardRecheck, s.endLoose), nextIfDestroyDenied)
 }
 
-// No data is deleted before every cluster's StatefulSets and other objects are.
+// Redeploying is possible because data is deleted only after every cluster's StatefulSets and other objects.
 const nextIfDestroyDenied = nextIfDeleteDenied + ". To redeploy the database instead, run `quorate apply`"
 
-// endLoose deletes the pods that nothing else would end: somebody deleted their StatefulSet without them.
+// endLoose deletes the target pods that have no owner, which nothing else would terminate.
 func (s stopStep) endLoose(ctx context.Context, seen view) error {
 	for _, pod := range seen.states[s.step.Cluster].Pods {
 		if pod.Loose == nil || pod.Loose.Owner != "" || pod.Terminating || !slices.Contains(s.step.Payload.Targets, pod.ID) {
@@ -91,7 +91,7 @@ func (s stopStep) verify(ctx context.Context) error {
 	})
 }
 
-// eraseStep deletes data, in the order of the plan: the objects that show that there is data come last.
+// eraseStep deletes the PVCs, then the other objects, and last the state ConfigMap, which shows that there is data.
 type eraseStep struct{ stepBase }
 
 func (e eraseStep) perform(ctx context.Context) error {
@@ -120,7 +120,7 @@ func (e eraseStep) perform(ctx context.Context) error {
 }
 
 // eraseVolumes deletes the replicas' PVCs, and waits until they and their PVs are gone. It restores the reclaim policy of a PV that an
-// earlier run left retained, and names a PV that stays.
+// earlier run left retained, and reports any PV that remains.
 func (e eraseStep) eraseVolumes(ctx context.Context, claims []regions.ObjectRef) error {
 	volumes := discardStep(e)
 	if err := volumes.onRecord(ctx, (*regions.Record).Discard); err != nil {
@@ -157,7 +157,7 @@ func (e eraseStep) deleteObject(ctx context.Context, ref regions.ObjectRef) erro
 	return e.deleteOwned(ctx, ref)
 }
 
-// eraseIssued deletes a Secret that cert-manager filled, or says why it stays.
+// eraseIssued deletes a Secret that cert-manager populated, or reports why it remains.
 func (e eraseStep) eraseIssued(ctx context.Context, ref regions.ObjectRef) error {
 	why, err := e.HandingOn.EraseIssued(ctx, e.step.Cluster, ref.Name)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// disarmStep has a database that was full take writes again, once every member has room.
+// disarmStep makes a database that exceeded its quota accept writes again, once every member has enough space.
 type disarmStep struct {
 	stepBase
 	how kustomize.Space
@@ -34,7 +34,7 @@ func (s disarmStep) satisfied(ctx context.Context) (bool, string) {
 	return len(missing) == 0 && !slices.ContainsFunc(members, answers.Alarmed), "the alarm is not active"
 }
 
-// members asks one replica of every cluster how large the data of the members is, and says of which ones that is not known.
+// members queries one replica of every cluster, and lists the members whose size is unknown.
 func (s disarmStep) members(ctx context.Context, v view) (members []answers.Space, missing []string) {
 	states := v.all()
 	said := make([][]answers.Space, len(states))
@@ -42,12 +42,12 @@ func (s disarmStep) members(ctx context.Context, v view) (members []answers.Spac
 	for i, state := range states {
 		if id, found := firstUp(state); found {
 			group.Go(func() error {
-				said[i], _ = answers.ReadSpace(s.how, s.quorum().ask(ctx, id, s.how.Show).Stdout) // what cannot be read tells of nobody
+				said[i], _ = answers.ReadSpace(s.how, s.quorum().ask(ctx, id, s.how.Show).Stdout) // unparsable output reports no members
 				return nil
 			})
 		}
 	}
-	_ = group.Wait() // each goroutine fills its own slot
+	_ = group.Wait() // the goroutines return no errors
 	members, missing = planner.WithConfiguredQuotas(s.Topology, s.Profile, answers.AgreedSpace(said), states...), v.silent(s.clusters())
 	for _, host := range s.gate().hosts(v) {
 		if !slices.ContainsFunc(members, func(m answers.Space) bool { return m.Host == host }) {
@@ -57,7 +57,7 @@ func (s disarmStep) members(ctx context.Context, v view) (members []answers.Spac
 	return members, missing
 }
 
-// perform asks the gate last of all: the command ends every alarm, so there must be no other one.
+// perform checks health last, because the command clears every alarm and so there must be no other.
 func (s disarmStep) perform(ctx context.Context) error {
 	return s.waits().poll(ctx, wait{
 		clusters: s.clusters(), deadline: s.timeout(), recheck: guardRecheck, yields: true,
@@ -79,7 +79,7 @@ func (s disarmStep) perform(ctx context.Context) error {
 	})
 }
 
-// disarm fails if the command has ended another alarm too, one that was raised since the gate was asked.
+// disarm fails if the command also cleared another alarm, raised since the health check.
 func (s disarmStep) disarm(ctx context.Context, v view) error {
 	if err := s.intend(s.step.Summary, v); err != nil {
 		return err

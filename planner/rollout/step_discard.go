@@ -10,18 +10,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Disposal deletes disks that replicas have given up.
+// Disposal deletes retained volumes.
 type Disposal interface {
-	// Discard gives the disk's volume its former reclaim policy back, deletes exactly the disk's claim (UID precondition), and tells what
-	// remains. The engine repeats it until nothing is awaited.
+	// Discard restores the PV's original reclaim policy, deletes the PVC with a UID precondition, and reports what remains. The engine
+	// repeats it until no deletion is pending.
 	Discard(ctx context.Context, cluster string, disk regions.GivenUp) (regions.Remains, error)
 }
 
-// volumeRecheck is how often a wait asks for volumes, which are not watched.
+// volumeRecheck is needed because PVs are not watched.
 const volumeRecheck = time.Second
 
-// discardStep deletes disks. They are on record until the last of them is gone: nothing else would show the next run a volume whose claim
-// was deleted, or that this very command has deleted a disk.
+// discardStep deletes retained volumes. They stay in the state ConfigMap until the last is gone: nothing else would show the next run a
+// PV whose PVC was deleted, or that this same command deleted it.
 type discardStep struct{ stepBase }
 
 func (s discardStep) perform(ctx context.Context) error {
@@ -40,7 +40,7 @@ const (
 		"deletion, or delete the object manually. Then re-run the command"
 )
 
-// finish deletes the recorded disks, waits until their PVCs and PVs are gone, and removes them from the record.
+// finish deletes the volumes, waits until their PVCs and PVs are gone, and removes them from the state ConfigMap.
 func (s discardStep) finish(ctx context.Context) error {
 	going, retained := slices.Clone(s.step.Payload.Discards), map[regions.GivenUp]bool{}
 	err := s.waits().poll(ctx, wait{
@@ -74,7 +74,7 @@ func (s discardStep) finish(ctx context.Context) error {
 	})
 }
 
-// discard deletes one disk, and returns the objects whose deletion is pending. It records in retained whether the PV remains.
+// discard deletes one volume, and returns the objects whose deletion is pending. It records in retained whether the PV remains.
 func (s discardStep) discard(ctx context.Context, seen view, disk regions.GivenUp, retained map[regions.GivenUp]bool) ([]string, error) {
 	cluster, claim := disk.Replica.Cluster, regions.InLine(disk.Claim)
 	if id, mounted := regions.Mounts(seen.states[cluster], disk.Claim); mounted {
@@ -94,7 +94,6 @@ func (s discardStep) discard(ctx context.Context, seen view, disk regions.GivenU
 	return nil, s.wrote("PersistentVolumeClaim/"+claim, "")
 }
 
-// places returns the clusters of the step's disks.
 func (s discardStep) places() []string {
 	var ids []regions.ReplicaID
 	for _, disk := range s.step.Payload.Discards {
@@ -103,7 +102,7 @@ func (s discardStep) places() []string {
 	return planner.ClustersWith(ids)
 }
 
-// onRecord changes what the record of each cluster says of its disks.
+// onRecord applies change to each volume's entry in its cluster's state ConfigMap.
 func (s discardStep) onRecord(ctx context.Context, change func(*regions.Record, regions.GivenUp)) error {
 	for _, cluster := range s.places() {
 		err := s.Records.Update(ctx, cluster, func(r *regions.Record) error {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evacuationStep puts on record, in every cluster, that the replicas of a region are to stay away, or may come back.
+// evacuationStep records in every cluster that a region is evacuated, or is no longer.
 type evacuationStep struct {
 	stepBase
 	away bool
@@ -36,7 +36,7 @@ func (e evacuationStep) perform(ctx context.Context) error {
 		err := e.Records.Update(ctx, cluster, func(r *regions.Record) error {
 			e.say(r, word)
 			if !e.away && slices.Contains(region, cluster) {
-				r.Restart = nil // all of its pods are made anew, and restarts that it was to be part of may have ended without it
+				r.Restart = nil // all its pods are recreated, and the restart may have finished elsewhere
 			}
 			return nil
 		})
@@ -47,7 +47,7 @@ func (e evacuationStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// say writes the word into a record, with a later time than the one that is there: clocks differ.
+// say writes the entry with a later timestamp than the existing one, to tolerate clock skew.
 func (e evacuationStep) say(r *regions.Record, word regions.Evacuation) {
 	r.Evacuations = maps.Clone(r.Evacuations)
 	if r.Evacuations == nil {
@@ -55,7 +55,7 @@ func (e evacuationStep) say(r *regions.Record, word regions.Evacuation) {
 	}
 	for _, cluster := range planner.ClustersOf(e.Topology, []string{e.step.Region}) {
 		if former := r.Evacuations[cluster]; former.On == word.On && former.By == word.By {
-			continue // written already, but the answer was lost
+			continue // already written, but the response was lost
 		} else {
 			word.At = regions.SaidAfter(former.At, word.At)
 		}
@@ -63,7 +63,7 @@ func (e evacuationStep) say(r *regions.Record, word regions.Evacuation) {
 	}
 }
 
-// leaveStep ends the replicas of a region in good order. By then it is on record that they are to stay away.
+// leaveStep gracefully terminates the replicas of a region whose evacuation is already recorded.
 type leaveStep struct{ stepBase }
 
 func (l leaveStep) perform(ctx context.Context) error {
@@ -89,14 +89,13 @@ func (l leaveStep) perform(ctx context.Context) error {
 	})
 }
 
-// othersUnwell says what is wrong with the replicas that stay.
 func (l leaveStep) othersUnwell(ctx context.Context, seen view) []string {
 	unwell := l.guard().unhealthy(ctx, seen)
 	maps.DeleteFunc(unwell, func(id regions.ReplicaID, _ string) bool { return slices.Contains(l.step.Payload.Targets, id) })
 	return reasons(unwell)
 }
 
-// handOver moves leadership to a replica that stays.
+// handOver moves leadership to a replica outside the region.
 func (l leaveStep) handOver(ctx context.Context, seen view) error {
 	if l.Profile.Hooks.Handover == nil {
 		return nil
@@ -109,12 +108,12 @@ func (l leaveStep) handOver(ctx context.Context, seen view) error {
 	return nil
 }
 
-// end scales the StatefulSets of the region to zero. The partition stays, so that the replicas come back as they were.
+// end scales down the region's StatefulSets. It keeps the partition, so that the replicas return at the same revision.
 func (l leaveStep) end(ctx context.Context, seen view) error {
 	if missing := seen.silent(l.clusters()); len(missing) > 0 {
 		return notYet(missing[0])
 	}
-	l.emit(l.stepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements count from here
+	l.emit(l.stepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements start here
 	for _, cluster := range planner.ClustersWith(l.step.Payload.Targets) {
 		there := stepBase{execution: l.execution, step: l.step}
 		there.step.Cluster = cluster
@@ -131,7 +130,7 @@ func (l leaveStep) end(ctx context.Context, seen view) error {
 	return nil
 }
 
-// verify waits until the replicas have ended and their names are withdrawn.
+// verify waits until the pods have terminated and their DNS records are removed.
 func (l leaveStep) verify(ctx context.Context) error {
 	clusters := planner.ClustersWith(l.step.Payload.Targets)
 	return l.waits().await(ctx, wait{
@@ -151,7 +150,6 @@ func (l leaveStep) verify(ctx context.Context) error {
 	})
 }
 
-// soakAction returns the action of a step that only lets time pass.
 func soakAction(base stepBase) action {
 	if base.step.Payload.Condition == planner.ConditionReady {
 		return awayStep{base}
@@ -159,8 +157,8 @@ func soakAction(base stepBase) action {
 	return soakStep{base}
 }
 
-// awayStep keeps the region of a drill away for a while. It ends early if a replica elsewhere is down for longer than
-// momentDown.
+// awayStep keeps a region evacuated for a drill's duration. It fails early if a replica elsewhere is down for longer than
+// maxPeerDowntime.
 type awayStep struct{ stepBase }
 
 const (

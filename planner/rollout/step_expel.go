@@ -11,11 +11,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// expelStep takes the members of leaving clusters out of the database without anything being written there.
+// expelStep removes the members of removed clusters from the database without writing to those clusters.
 type expelStep struct{ stepBase }
 
-// perform does not wait for the database's health, which these members spoil. It decides once which they are, while all replicas that
-// stay serve: one of those that dies later may lose its address too.
+// perform does not wait for database health, which these members degrade. It selects them once, while all remaining replicas serve,
+// because a replica that dies later may also lose its address.
 func (e expelStep) perform(ctx context.Context) error {
 	out := removeStep{stepBase: e.stepBase}
 	err := e.recoveryGuard().run(ctx, nil, func(ctx context.Context, seen view) error {
@@ -39,8 +39,8 @@ func (e expelStep) perform(ctx context.Context) error {
 	return err
 }
 
-// recommission reverts a forced removal that a pause has stopped. No cluster records which members it removes, so no later run could.
-// Besides these IDs, it covers the members of the leaving clusters, which a killed run may have started to remove.
+// recommission reverts a forced removal that a pause has stopped. No cluster records its members, so no later run could. Besides ids, it
+// covers the members of the removed clusters, which a killed run may have started to remove.
 func (e expelStep) recommission(ctx context.Context, ids []string) error {
 	if e.Profile.Members.TakeBack == nil {
 		return nil

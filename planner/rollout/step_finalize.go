@@ -10,12 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// versionStep is a step about the version of the database's data, which follows that of the replicas unless it is kept
-// at an earlier one.
+// versionStep is the base of the steps that manage the database's data version, which follows the replicas' version unless it is pinned.
 type versionStep struct{ stepBase }
 
-// read returns the version that a hook reads; empty if it finds none. If no replica could be asked, missing says what
-// to wait for.
+// read returns the version that a hook prints, or "". If no replica could be queried, missing says what to wait for.
 func (s versionStep) read(ctx context.Context, v view, hook kustomize.Hook) (version, missing string) {
 	stdout, err := s.database().ask(ctx, v, hook)
 	if err != nil {
@@ -23,12 +21,12 @@ func (s versionStep) read(ctx context.Context, v view, hook kustomize.Hook) (ver
 	}
 	version, err = hook.Extract(stdout)
 	if err != nil {
-		return "", "" // it has none now
+		return "", "" // no version is set
 	}
 	return version, ""
 }
 
-// byHand tells whether people have set the database not to finalize upgrades by itself.
+// byHand reports whether automatic upgrade finalization is disabled in the database.
 func (s versionStep) byHand(ctx context.Context, v view) bool {
 	how := s.Profile.Upgrade.Finalization.ByHand
 	if how == nil {
@@ -38,14 +36,12 @@ func (s versionStep) byHand(ctx context.Context, v view) bool {
 	return policy != "" && missing == ""
 }
 
-// recorded is the upgrade that the clusters have on record.
 func (s stepBase) recorded(v view) *regions.UpgradeRecord {
 	record, _ := planner.UpgradeOpen(s.Topology, v.all())
 	return record
 }
 
-// keepVersionStep keeps the data at the version that it has. If somebody else keeps it there already, that is left to
-// them: it is not on record, so no run releases it.
+// keepVersionStep pins the data at its current version. A pin that was set outside quorate is not recorded, so no run releases it.
 type keepVersionStep struct{ versionStep }
 
 func (h keepVersionStep) satisfied(ctx context.Context) (bool, string) {
@@ -69,8 +65,7 @@ func (h keepVersionStep) recordedEverywhere(v view) bool {
 	return true
 }
 
-// perform records this before it does it. If it is on record but was not done, it is released for nothing; if it were
-// done but not on record, it would stay for good.
+// perform records the pin before setting it. Releasing a pin that was never set is harmless, but an unrecorded pin would stay forever.
 func (h keepVersionStep) perform(ctx context.Context) error {
 	how, version, v := h.Profile.Upgrade.Finalization, "", view{}
 	err := h.waits().poll(ctx, wait{
@@ -106,7 +101,7 @@ func (u upgradedStep) perform(ctx context.Context) error {
 	v := u.observeAll(ctx, u.clusters())
 	upgrade := u.recorded(v)
 	if upgrade == nil {
-		return nil // whoever keeps the data at its version releases it
+		return nil // quorate did not pin the version
 	}
 	if err := u.intend(u.step.Summary, v); err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// finalizeStep releases the data, and waits until it has the replicas' version. If people finalize upgrades themselves,
-// it does so only if they have asked for it.
+// finalizeStep unpins the data version and waits until it matches the replicas' version. With automatic finalization disabled, it does so
+// only on request.
 type finalizeStep struct{ versionStep }
 
 func (f finalizeStep) satisfied(ctx context.Context) (bool, string) {
@@ -26,7 +26,6 @@ func (f finalizeStep) satisfied(ctx context.Context) (bool, string) {
 	return true, "quorate has not pinned the data version"
 }
 
-// leaves notes that finalizing the upgrade is left to people.
 func (f finalizeStep) leaves() {
 	f.emit(Event{
 		Type: EventNote, Step: f.step.ID, Message: "automatic upgrade finalization is disabled in the database. You can roll back to " +
@@ -37,16 +36,15 @@ func (f finalizeStep) leaves() {
 func (f finalizeStep) perform(ctx context.Context) error {
 	v := f.observeAll(ctx, f.clusters())
 	if err := f.intend(f.step.Summary, v); err != nil || f.recorded(v) == nil {
-		return err // if the data is still kept at its version, quorate does not do that
+		return err // any pin was set outside quorate
 	}
 	return f.database().change(ctx, v, f.Profile.Upgrade.Finalization.Release, "")
 }
 
-// slowRecheck is how often to look at a finalization that takes longer than a step usually may.
+// slowRecheck applies once a finalization has exceeded the usual timeout.
 const slowRecheck = 30 * time.Second
 
-// verify waits as long as for anything else. After that it goes on waiting only if nothing is known to be in the way:
-// the database may still be at work.
+// verify waits for the usual timeout. It then keeps waiting only if there is no known blocker, since the database may still be migrating.
 func (f finalizeStep) verify(ctx context.Context) error {
 	v := f.observeAll(ctx, f.clusters())
 	hand := f.byHand(ctx, v)
@@ -72,7 +70,7 @@ func (f finalizeStep) verify(ctx context.Context) error {
 	return f.database().recordUpgrade(ctx, nil)
 }
 
-// inTheWay returns the first thing that keeps the database from finalizing the upgrade; empty if it names none.
+// inTheWay returns the first blocker that the database reports, or "".
 func (f finalizeStep) inTheWay(ctx context.Context) string {
 	v := f.observeAll(ctx, f.clusters())
 	for _, obstacle := range f.Profile.Upgrade.Finalization.Obstacles {
@@ -87,15 +85,15 @@ func (f finalizeStep) inTheWay(ctx context.Context) string {
 	return ""
 }
 
-// finalizing waits for the version of the data.
 type finalizing struct {
 	finalizeStep
-	hand bool // people finalize upgrades themselves, so a statement has to do it
-	late bool // at the last look the database was still at work, or had not begun
+	hand bool // automatic finalization is disabled, so a statement must trigger it
+	late bool // at the last check the data version had not reached the target
 }
 
 func (w *finalizing) await(ctx context.Context, deadline, recheck time.Duration) error {
-	how, want := w.Profile.Upgrade.Finalization, w.step.Payload.Version // empty if no tag tells it: the database finalizes when it can
+	// empty if the image tag has no version; the database then finalizes when it can
+	how, want := w.Profile.Upgrade.Finalization, w.step.Payload.Version
 	return w.waits().poll(ctx, wait{
 		clusters: w.clusters(), deadline: deadline, recheck: recheck,
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
@@ -108,7 +106,7 @@ func (w *finalizing) await(ctx context.Context, deadline, recheck time.Duration)
 				version, missing = w.read(ctx, v, how.Version)
 			}
 			behind := missing == "" && want != "" && version != want
-			if ctx.Err() == nil { // otherwise the deadline has cut this look short
+			if ctx.Err() == nil { // otherwise the deadline interrupted this check
 				w.late = behind
 			}
 			switch {
@@ -122,8 +120,8 @@ func (w *finalizing) await(ctx context.Context, deadline, recheck time.Duration)
 	})
 }
 
-// byStatement makes the database finalize the upgrade now. The statement returns when that is done; if the answer is
-// lost, sending it again waits for the rest.
+// byStatement finalizes the upgrade now. The statement returns when that is done; if the response is lost, repeating it waits for the
+// rest.
 func (w *finalizing) byStatement(ctx context.Context, v view) error {
 	want := w.step.Payload.Version
 	if want == "" {

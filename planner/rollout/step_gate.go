@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// probeStep waits for the database's own gate: one replica of every cluster is asked, every expected member must be
-// there and healthy, and all clusters must agree, twice, an interval apart. One look is not enough: a database's
-// figures may lag behind.
+// probeStep queries one replica of every cluster. Every expected member must be present and healthy, and all clusters must agree. The
+// check must pass twice, an interval apart, because a database's metrics may lag.
 type probeStep struct{ stepBase }
 
 func (p probeStep) perform(context.Context) error { return nil }

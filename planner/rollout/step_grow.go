@@ -11,16 +11,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// resizeRecheck is how often a cluster is read while a volume grows: a watch does not show all that a driver answers.
+// resizeRecheck is needed because a watch does not show every response of a CSI driver.
 const resizeRecheck = 2 * time.Second
 
 // resizerMaxBackoff is the default of external-resizer's --retry-interval-max.
 const resizerMaxBackoff = 5 * time.Minute
 
-// growStep enlarges one volume.
 type growStep struct{ stepBase }
 
-// volume returns the step's volume; false if its claim is gone or going.
+// volume returns false if the step's PVC is terminating or gone.
 func (g growStep) volume(state regions.ClusterState) (regions.Volume, bool) {
 	at := slices.IndexFunc(state.Claims, func(c regions.ClaimState) bool { return c.Name == g.step.Payload.Claim && !c.Terminating })
 	if at < 0 {
@@ -30,7 +29,7 @@ func (g growStep) volume(state regions.ClusterState) (regions.Volume, bool) {
 	return regions.Volume{Replica: g.step.Payload.Targets[0], Claim: state.Claims[at], Want: want}, true
 }
 
-// until looks at the volume again and again, until do has no more reason to (notYet).
+// until re-reads the volume and calls do, until do no longer returns a pendingError.
 func (g growStep) until(ctx context.Context, do func(context.Context, view, regions.Volume) error) error {
 	return g.pools().until(ctx, resizeRecheck, func(ctx context.Context, seen view) error {
 		g.noteOfflineOnly(seen.states[g.step.Cluster])
@@ -108,15 +107,15 @@ func (g growStep) requestSize(ctx context.Context, seen view, v regions.Volume) 
 	return g.wrote("PersistentVolumeClaim/"+v.Claim.Name, "")
 }
 
-// verify waits until the file system has grown, or until only mounting it is left and somebody else will do that.
+// verify waits until the file system is expanded, or until only a mount by a later step or pod is missing.
 func (g growStep) verify(ctx context.Context) error {
 	var stage regions.ResizeStage
-	since := g.Now() // by this machine's clock, whatever the cluster's says
+	since := g.Now() // the local clock, not the cluster's
 	return g.until(ctx, func(_ context.Context, seen view, v regions.Volume) error {
 		if v.Fit() != regions.TooSmall {
 			return nil
 		}
-		if v.Claim.Resize.Stage != stage && v.Claim.Resize.Stage != "" { // a driver that tries again says nothing meanwhile
+		if v.Claim.Resize.Stage != stage && v.Claim.Resize.Stage != "" { // the stage is empty while a driver retries
 			stage, since = v.Claim.Resize.Stage, g.Now()
 		}
 		lasts := g.Now().Sub(since) >= g.patience(stage)
@@ -133,7 +132,7 @@ func (g growStep) patience(stage regions.ResizeStage) time.Duration {
 	return planner.GrowsWithin(g.Topology)
 }
 
-// judge says what follows for a volume that is still too small. lasts: it has been at its stage for too long.
+// judge decides whether to wait, finish or fail for a volume that is still too small. overdue means that its stage has timed out.
 func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
 	answer := regions.InLine(v.Claim.Resize.Answer)
 	switch stage := v.Claim.Resize.Stage; {

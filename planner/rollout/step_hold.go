@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// holdStep moves a partition without updating a replica that serves: up, so that no template moves a pod; or down, so
-// that replicas that do not serve get the new one.
+// holdStep moves a partition without restarting a serving replica. It raises the partition to pin all pods, or lowers it so that down
+// replicas get the new template.
 type holdStep struct{ stepBase }
 
 func (h holdStep) perform(ctx context.Context) error {
@@ -29,14 +29,14 @@ func (h holdStep) perform(ctx context.Context) error {
 			return err
 		}
 		if pod := planner.FindPod(seen.states[h.step.Cluster], *freed); pod != nil && pod.Up() {
-			return nil // it came back: the steps for replicas that serve update it
+			return nil // it has recovered, so a regular update step handles it
 		}
 		return h.pools().setRollout(ctx, seen, set, set.Replicas, *h.step.Payload.Partition)
 	})
 }
 
-// freed returns the replica that the planned partition would let the controller replace, if it is one that is down. A
-// partition that would do so to a replica that serves was planned as a hold, when the set was smaller.
+// freed returns the replica that the controller would replace at the planned partition, if it is down. A partition that would expose a
+// serving replica was planned as a pin, when the StatefulSet was smaller.
 func (h holdStep) freed(ctx context.Context) (*regions.ReplicaID, error) {
 	var freed *regions.ReplicaID
 	err := h.pools().onFresh(ctx, h.step.Payload.Pool, func(_ context.Context, seen view, set *regions.StatefulSetState) error {
@@ -59,7 +59,7 @@ func (h holdStep) freed(ctx context.Context) (*regions.ReplicaID, error) {
 	return freed, err
 }
 
-// raise holds every replica there is; some may have been added since the plan.
+// raise includes replicas that were added since planning.
 func (h holdStep) raise(ctx context.Context, seen view, set *regions.StatefulSetState) error {
 	if h.step.Payload.Condition == planner.ConditionSettled {
 		if reason := unsettled(set); reason != "" {
@@ -73,8 +73,7 @@ func (h holdStep) raise(ctx context.Context, seen view, set *regions.StatefulSet
 	return h.pools().recordRelease(ctx, set.Name, false)
 }
 
-// first moves a partition before the first initialisation, when pods that do not serve get a corrected template at
-// once.
+// first handles an uninitialised database, whose unready pods get a corrected template all at once.
 func (h holdStep) first(ctx context.Context) error {
 	if *h.step.Payload.Partition > 0 {
 		return h.pools().onFresh(ctx, h.step.Payload.Pool, h.raise)
@@ -91,7 +90,6 @@ func (h holdStep) first(ctx context.Context) error {
 	})
 }
 
-// servesOutdated tells whether a replica serves that is not at the newest revision.
 func servesOutdated(state regions.ClusterState, set *regions.StatefulSetState) bool {
 	for _, pod := range state.Pods {
 		if pod.ID.Pool == set.Name && pod.Up() && pod.Revision != set.UpdateRevision {
@@ -101,8 +99,8 @@ func servesOutdated(state regions.ClusterState, set *regions.StatefulSetState) b
 	return false
 }
 
-// unsettled says why the partition may not be raised yet: if it is raised before the controller has counted the last
-// replica, the old revision stays the current one.
+// unsettled returns why the partition may not be raised yet. If it is raised before the controller has counted the last replica, the old
+// revision stays current.
 func unsettled(set *regions.StatefulSetState) string {
 	switch {
 	case set.ObservedGeneration < set.Generation:

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// finalizes wraps the action of a step that only exists for databases whose upgrades can be taken back for a while.
+// finalizes wraps an action's constructor so that it returns nil if the profile has no upgrade finalization.
 func finalizes(run func(stepBase) action) func(stepBase) action {
 	return func(b stepBase) action {
 		if b.Profile.Upgrade.Finalization == nil {
@@ -20,11 +20,9 @@ func finalizes(run func(stepBase) action) func(stepBase) action {
 	}
 }
 
-// errNobodyUp: no replica could be asked.
 var errNobodyUp = errors.New("no replica is ready")
 
-// anywhere runs a hook in the first replica that is up, in rollout order: its answer or its effect is the same in all.
-// about is what {target} stands for.
+// anywhere runs a hook that has the same result on every replica in the first ready one, in rollout order. target replaces {target}.
 func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, about string) (answers.Output, error) {
 	for _, cluster := range d.clusters() {
 		id, found := firstUp(v.states[cluster])
@@ -40,7 +38,7 @@ func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, abo
 	return answers.Output{}, errNobodyUp
 }
 
-// ask runs a hook that changes nothing, for what it prints; an error says why there is no answer.
+// ask runs a read-only hook and returns its output.
 func (d database) ask(ctx context.Context, v view, hook kustomize.Hook) (string, error) {
 	result, err := d.anywhere(ctx, v, hook, "")
 	if err == nil && result.ExitCode != 0 {
@@ -49,7 +47,7 @@ func (d database) ask(ctx context.Context, v view, hook kustomize.Hook) (string,
 	return result.Stdout, err
 }
 
-// change runs a hook that changes the database, once, and fails with what it said. The intent is in the journal.
+// change runs a hook once, and fails with its output. The caller has journaled the intent.
 func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about string) error {
 	result, err := d.anywhere(ctx, v, hook, about)
 	if err != nil {
@@ -62,7 +60,7 @@ func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about
 	return d.wrote("database", "")
 }
 
-// recordUpgrade changes what every cluster has on record of an upgrade that can be taken back; nil removes it.
+// recordUpgrade records an unfinalized upgrade in every cluster. nil removes the entry.
 func (d database) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRecord) error {
 	for _, cluster := range d.clusters() {
 		err := d.Records.Update(ctx, cluster, func(r *regions.Record) error {

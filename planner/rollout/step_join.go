@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// catchUp is how long a new member whose pod runs may take to get the database's data, unless rollout.timeout is longer.
+// catchUp is how long a running new member may take to receive the data, unless rollout.timeout is longer.
 const catchUp = time.Hour
 
-// joinStep lets a replica into a database that has to be told of each member: as one without a vote, for which alone the list is
-// opened. The list is closed again before the member gets its vote, so that it never votes on an empty disk.
+// joinStep adds a replica as a learner, and opens the member list for that replica only. It closes the list before the promotion, so that
+// the member never votes with an empty volume.
 type joinStep struct{ stepBase }
 
 func (j joinStep) target() regions.ReplicaID { return j.step.Payload.Targets[0] }
@@ -23,7 +23,7 @@ func (j joinStep) perform(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := j.failIfCorrupt(members); err != nil { // the new member could copy its data
+	if err := j.failIfCorrupt(members); err != nil { // the new member could copy corrupt data
 		return err
 	}
 	g, prepare := j.guard(), j.healthy
@@ -48,7 +48,6 @@ func (j joinStep) perform(ctx context.Context) error {
 	return j.roster().until(ctx, max(j.timeout(), catchUp), j.promote)
 }
 
-// begin puts on record that the replica joins.
 func (j joinStep) begin(ctx context.Context, seen view) error {
 	id := j.target()
 	if planner.StartsStatic(j.Profile, seen.states[id.Cluster], id) {
@@ -61,8 +60,8 @@ func (j joinStep) begin(ctx context.Context, seen view) error {
 	return j.noteMove(ctx, id, regions.MoveJoins, func(*regions.Move) {})
 }
 
-// admit has the database expect the replica, and opens the list for it as long as it has not started. A member with the replica's
-// address is taken for it only if it has no vote yet, or if the replica serves.
+// admit registers the replica with the database, and keeps the member list open until it has started. An existing member with the
+// replica's address is accepted only if it is an unstarted learner, or has started and has a volume.
 func (j joinStep) admit(ctx context.Context, seen view, members regions.DatabaseMembers) error {
 	id, state := j.target(), seen.states[j.step.Cluster]
 	own := members.Of(id)
@@ -84,7 +83,7 @@ func (j joinStep) admit(ctx context.Context, seen view, members regions.Database
 	return nil
 }
 
-// start has the StatefulSet make the replica's pod. One that has failed on the closed list would try again only after minutes.
+// start scales the StatefulSet up. It deletes a pod that crashed on the closed member list, whose backoff could last minutes.
 func (j joinStep) start(ctx context.Context, seen view, set *regions.StatefulSetState) error {
 	state, want := seen.states[j.step.Cluster], *j.step.Payload.Replicas
 	if set.Replicas < want-1 {
@@ -104,7 +103,6 @@ func (j joinStep) start(ctx context.Context, seen view, set *regions.StatefulSet
 	return j.pools().deletePod(ctx, *pod)
 }
 
-// started waits until the database says that the replica has run as its member.
 func (j joinStep) started(ctx context.Context) error {
 	id := j.target()
 	if err := j.waits().await(ctx, j.waits().forReplicas(j.step.Payload.Targets, planner.ConditionRunning, nil)); err != nil {
@@ -129,7 +127,6 @@ func (j joinStep) started(ctx context.Context) error {
 	})
 }
 
-// promote gives the member its vote.
 func (j joinStep) promote(ctx context.Context, seen view, members regions.DatabaseMembers) error {
 	id := j.target()
 	own := members.Of(id)

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// listStep writes what replicas with empty disks are told in one cluster.
+// listStep writes one cluster's member list, which replicas with empty volumes read at startup.
 type listStep struct{ stepBase }
 
 func (l listStep) wanted() regions.MemberList {
@@ -38,7 +38,7 @@ func (l listStep) perform(ctx context.Context) error {
 	return l.writeList(ctx, l.wanted())
 }
 
-// unfounded fails if a database has been founded since the plan was made.
+// unfounded fails if a database was bootstrapped since planning.
 func (l listStep) unfounded(_ context.Context, seen view) error {
 	for _, state := range seen.all() {
 		if state.MemberList.Says(regions.ClosedList()) || regions.HoldsData(l.Topology, seen.all()) && !state.MemberList.Founds() {
@@ -48,7 +48,7 @@ func (l listStep) unfounded(_ context.Context, seen view) error {
 	return nil
 }
 
-// reported is a reason to look again until every founder has started: one that starts after the list was closed could never join.
+// reported returns a pendingError until every initial member has started. One that starts after the list is closed could never join.
 func reported(_ context.Context, _ view, members regions.DatabaseMembers) error {
 	var missing []string
 	for _, m := range members.Unstarted() {
@@ -64,7 +64,6 @@ func reported(_ context.Context, _ view, members regions.DatabaseMembers) error 
 	return nil
 }
 
-// writeList writes the list of the step's cluster, and reads it back.
 func (b stepBase) writeList(ctx context.Context, list regions.MemberList) error {
 	clusters := []string{b.step.Cluster}
 	return b.waits().poll(ctx, wait{
@@ -85,7 +84,7 @@ func (b stepBase) writeList(ctx context.Context, list regions.MemberList) error 
 	})
 }
 
-// putList writes the list, unless it has changed since it was seen.
+// putList uses the observed resourceVersion as a precondition.
 func (b stepBase) putList(ctx context.Context, seen view, list regions.MemberList) error {
 	now := seen.states[b.step.Cluster].MemberList
 	if now.Says(list) {

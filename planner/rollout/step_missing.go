@@ -6,13 +6,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// missing starts replicas that the database counts on, but that no StatefulSet asks for any more. That takes nothing
-// down, and others may be unhealthy just because these are missing. So the guard needs all clusters to answer, but
-// waits neither for other replicas nor for the database's health.
+// missing starts replicas that the database expects but that no StatefulSet specifies any more. That disrupts nothing, and their absence
+// may be why others are unhealthy. So the guard requires all clusters to be reachable, but waits neither for other replicas nor for
+// database health.
 type missing struct{ scaleStep }
 
-// start starts all of them at once if that was planned and the database still has no quorum, and otherwise one after
-// the other.
+// start starts all replicas at once if that was planned and the database still has no quorum, and otherwise one at a time.
 func (m missing) start(ctx context.Context) error {
 	together := m.step.Payload.Together
 	for {
@@ -24,7 +23,7 @@ func (m missing) start(ctx context.Context) error {
 			}
 			want := *m.step.Payload.Replicas
 			if ended = set.Replicas >= want; ended {
-				return nil // an earlier run did it, or somebody else
+				return nil // already scaled up
 			}
 			if together = together && m.withoutQuorum(ctx); !together {
 				want = set.Replicas + 1
@@ -39,7 +38,6 @@ func (m missing) start(ctx context.Context) error {
 	}
 }
 
-// begins notes which replicas this run starts.
 func (m missing) begins(set *regions.StatefulSetState, want int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,7 +46,7 @@ func (m missing) begins(set *regions.StatefulSetState, want int) {
 	}
 }
 
-// withoutQuorum asks right before many replicas are started: the plan may be old, and some may have come back.
+// withoutQuorum checks again before many replicas are started, since some may have recovered since planning.
 func (m missing) withoutQuorum(ctx context.Context) bool {
 	doubt := m.quorum().mayServe(ctx)
 	if doubt != "" {

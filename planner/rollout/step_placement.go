@@ -20,7 +20,7 @@ func placementAction(base stepBase) action {
 	return placementStep{base}
 }
 
-// perform gives up only if the database gets no further: its deadline begins anew whenever fewer ranges are left than ever.
+// perform fails only if rebalancing stalls: the timeout restarts whenever the number of remaining ranges reaches a new low.
 func (p placementStep) perform(ctx context.Context) error {
 	s := &spreading{placementStep: p, began: p.Now(), least: math.MaxInt}
 	for s.least > 0 {
@@ -39,15 +39,14 @@ func (p placementStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// spreading is how far the ranges have come.
 type spreading struct {
 	placementStep
 	began, looked time.Time
-	least         int      // ranges that were left
-	missing       []string // at the last look
+	least         int      // ranges
+	missing       []string // the wait messages of the last check
 }
 
-// look asks seldom once it takes long, since the database reads where every range is.
+// look backs off over time, because the query reads the location of every range.
 func (s *spreading) look(ctx context.Context, _ view) ([]string, error) {
 	if now := s.Now(); len(s.missing) > 0 && now.Sub(s.looked) < min(now.Sub(s.began)/10, longestPause) {
 		return s.missing, nil

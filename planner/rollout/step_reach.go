@@ -14,10 +14,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// reachPatience is how long names may take to reach the resolvers of the pods, which may have heard a moment ago that there are none.
+// reachPatience allows for negative caching in the pods' resolvers.
 const reachPatience = 2 * time.Minute
 
-// reachStep proves from inside the replicas that their names in the zone lead to them, with certificates that hold for these names.
+// reachStep verifies from inside the replicas that their names in the DNS zone resolve to them, and that their certificates are valid for
+// those names.
 type reachStep struct{ stepBase }
 
 func reachAction(b stepBase) action {
@@ -27,13 +28,13 @@ func reachAction(b stepBase) action {
 	return reachStep{b}
 }
 
-// call is one question: a replica dials a name, at which another one has to answer.
+// call is one connection from a replica to a DNS name, at which another replica must respond.
 type call struct {
 	from, to regions.ReplicaID
 	name     string
 }
 
-// calls lets every replica dial the next one, which tries each resolver and each certificate, and the first one dial the seeds.
+// calls has every replica dial the next, which tests each resolver and certificate, and the first replica dial the seed names.
 func (r reachStep) calls() []call {
 	targets := r.step.Payload.Targets
 	var out []call
@@ -67,7 +68,7 @@ func (r reachStep) perform(ctx context.Context) error {
 	return err
 }
 
-// unanswered makes all calls, and says which did not reach the right replica.
+// unanswered returns a message for each probe that did not reach the right replica.
 func (r reachStep) unanswered(ctx context.Context, seen view) []string {
 	calls := r.calls()
 	missing := make([]string, len(calls))
@@ -76,11 +77,11 @@ func (r reachStep) unanswered(ctx context.Context, seen view) []string {
 	for i, c := range calls {
 		group.Go(func() error { missing[i] = r.answers(ctx, seen, c); return nil })
 	}
-	_ = group.Wait() // each fills its own slot
+	_ = group.Wait() // the goroutines return no errors
 	return slices.DeleteFunc(missing, func(text string) bool { return text == "" })
 }
 
-// answers compares who answers at the name with who the replica says that it is.
+// answers compares the member that responds at the DNS name with the identity that the target replica reports.
 func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	own, err := r.who(ctx, c.to, planner.HostNow(r.Topology, seen.states[c.to.Cluster], c.to))
 	if err != nil && !errors.Is(err, errShadowed) {
@@ -97,10 +98,10 @@ func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	return ""
 }
 
-// errShadowed: a variable of the container keeps the client from being told whom to ask.
 var errShadowed = errors.New("an environment variable of the container overrides the client's endpoint")
 
-// anybodyAnswers is the proof that is left then: the name servers give the replica's address, and from inside a member answers at the name.
+// anybodyAnswers is the fallback for errEndpointOverridden. The DNS servers return the replica's address, so it suffices that some member
+// responds at the name.
 func (r reachStep) anybodyAnswers(ctx context.Context, c call) string {
 	hook := r.Profile.Shadowing.Answers
 	result, err := r.database().exec(ctx, c.from, hook.Command(c.name, r.Profile.SeedPort), hook.TimeoutDuration())
@@ -113,7 +114,7 @@ func (r reachStep) anybodyAnswers(ctx context.Context, c call) string {
 	return ""
 }
 
-// who asks, from inside a replica, which member of which database answers at a name.
+// who returns the database and member that respond at a DNS name, as seen from a replica.
 func (r reachStep) who(ctx context.Context, from regions.ReplicaID, name string) (string, error) {
 	hook := r.Profile.Hooks.Who
 	result, err := r.database().exec(ctx, from, hook.Command(name, r.Profile.SeedPort), hook.TimeoutDuration())

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rebuiltStep records in all other clusters that one was rebuilt, and which UIDs it had before. That cluster's own
-// record is written with its objects.
+// rebuiltStep records in all other clusters that one was rebuilt, and its previous UIDs. That cluster's own state ConfigMap is written
+// with its objects.
 type rebuiltStep struct {
 	stepBase
 	planner.Successor
@@ -40,7 +40,7 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 	}
 	for _, cluster := range r.clusters() {
 		if cluster == r.Cluster || !seen.states[cluster].Record.Exists {
-			continue // what it says of itself does not count; a new cluster is told with its objects
+			continue // its own entry does not count; a new cluster gets the entry with its objects
 		}
 		if err := r.Records.Update(ctx, cluster, func(record *regions.Record) error { return r.say(record, word) }); err != nil {
 			return fmt.Errorf("cannot record the rebuilt cluster in the state ConfigMap in %s: %w", cluster, err)
@@ -49,7 +49,7 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// say writes the word into a record, unless that knows the cluster by yet another UID meanwhile.
+// say fails if the state ConfigMap has meanwhile recorded yet another UID for the cluster.
 func (r rebuiltStep) say(record *regions.Record, word regions.Rebuilt) error {
 	if pinned := record.Clusters[r.Cluster]; pinned != "" && pinned != word.UID && !word.Replaces(pinned, word.UID) {
 		return fmt.Errorf("cluster %s is now recorded with a different UID (%s) than the plan expects. Check which cluster the "+
@@ -64,7 +64,7 @@ func (r rebuiltStep) say(record *regions.Record, word regions.Rebuilt) error {
 	return nil
 }
 
-// keepWord writes a word into a record, in place of an earlier one.
+// keepWord does not overwrite a newer entry.
 func keepWord(r *regions.Record, cluster string, word regions.Rebuilt) {
 	if regions.Outdated(word.At, r.Rebuilt[cluster].At) {
 		return

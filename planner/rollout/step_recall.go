@@ -31,7 +31,7 @@ func (r recallStep) perform(ctx context.Context) error {
 	})
 }
 
-// settle ends the move of a replica that stays, and gives its PVs their original reclaim policy back.
+// settle clears the membership change of a replica that stays, and restores the reclaim policy of its PVs.
 func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id regions.ReplicaID) error {
 	move := state.Record.MoveOf(id)
 	if move == nil {
@@ -71,7 +71,7 @@ func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id r
 }
 
 // finishRetaining retains the PVs whose original PVCs are terminating or gone. If the replica's member still depends on one of them, the
-// replacement can no longer be cancelled: the move stays recorded, and the error says how to finish it.
+// replacement can no longer be cancelled: it stays recorded, and the error says how to finish it.
 func (r recallStep) finishRetaining(ctx context.Context, state regions.ClusterState, move regions.Move, disks []regions.GivenUp) error {
 	if len(disks) == 0 {
 		return nil

@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recordStep records in every cluster which database it is, if no command initialised it. From then on another database
-// is recognised.
+// recordStep records the cluster ID of a database that has no init command, so that a different database is detected later.
 type recordStep struct{ stepBase }
 
 func recordAction(base stepBase) action {
@@ -45,7 +44,7 @@ func (r recordStep) perform(ctx context.Context) error {
 	return r.database().record(ctx, func(d *regions.DatabaseRecord) { d.ClusterID = id })
 }
 
-// agreed waits until one replica of every cluster tells the same ID.
+// agreed waits until one replica of every cluster reports the same ID.
 func (r recordStep) agreed(ctx context.Context) (id string, seen view, err error) {
 	err = r.waits().poll(ctx, wait{
 		clusters: r.clusters(), deadline: r.timeout(), recheck: time.Second,

@@ -9,9 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// releaseStep gives a partition up, so that the controller rolls out changes of the template by itself. That is
-// recorded first: after a crash in between, the record tells of something that did not happen, but nobody believes it,
-// since the partition still has its owner.
+// releaseStep stops pinning a partition, so that the controller rolls out template changes by itself. It records that first. After a
+// crash in between the entry is ignored, because the partition still has its field manager.
 type releaseStep struct{ stepBase }
 
 func (r releaseStep) satisfied(ctx context.Context) (bool, string) {
@@ -52,7 +51,7 @@ func (r releaseStep) perform(ctx context.Context) error {
 	})
 }
 
-// harmless fails if the release would restart a pod, or if a replica would lose its disk.
+// harmless fails if the release would restart a pod, or if a replica would lose its volume.
 func (r releaseStep) harmless(_ context.Context, seen view, set *regions.StatefulSetState) error {
 	if set.ObservedGeneration < set.Generation {
 		return notYet("the StatefulSet controller to observe the latest generation of " + set.Name)
@@ -75,7 +74,7 @@ func (r releaseStep) verify(ctx context.Context) error {
 	})
 }
 
-// stillReleased returns the recorded pools of a cluster that no run has taken back since.
+// stillReleased returns the recorded pools that no run has pinned again since.
 func stillReleased(state regions.ClusterState, recorded []string) []string {
 	return slices.DeleteFunc(slices.Clone(recorded), func(pool string) bool {
 		set := planner.FindSet(state, pool)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// reloadStep has running replicas read the certificates in their files. The step that follows proves that they use them.
+// reloadStep makes running replicas reload their certificate files. The next step verifies that they use them.
 type reloadStep struct{ stepBase }
 
 func (r reloadStep) perform(ctx context.Context) error {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// remakeStep gives a StatefulSet the volume templates of the topology.
+// remakeStep gives a StatefulSet the topology's volumeClaimTemplates.
 type remakeStep struct{ stepBase }
 
 func (r remakeStep) satisfied(ctx context.Context) (bool, string) {
@@ -35,7 +35,7 @@ func (r remakeStep) perform(ctx context.Context) error {
 	return remaking(r).finish(ctx, *gone, regions.VolumesOf(remaking(r).desired()), err)
 }
 
-// mayGo is nil once all pods run the planned template, and no volume is left to grow: the new StatefulSet would hide both.
+// mayGo returns nil once all pods run the planned template and no expansion is pending. The new StatefulSet would hide both.
 func (r remakeStep) mayGo(state regions.ClusterState, set *regions.StatefulSetState) error {
 	if err := r.asPlanned(state.Cluster, set); err != nil {
 		return err
@@ -59,17 +59,16 @@ func (r remakeStep) mayGo(state regions.ClusterState, set *regions.StatefulSetSt
 	return nil
 }
 
-// remaking deletes the StatefulSet of the step's pool around its pods, and makes it anew. A run that dies in between leaves what a
-// deletion by hand leaves, and the next one takes the pods up.
+// remaking recreates the step's StatefulSet without deleting its pods (--cascade=orphan). After a crash in between, the next run adopts
+// the orphaned pods.
 type remaking struct{ stepBase }
 
-// orphaned is a StatefulSet as it was, with the template that its pods run.
+// orphaned is a StatefulSet before its deletion, with the template that its pods run.
 type orphaned struct {
 	set      regions.StatefulSetState
 	template map[string]any
 }
 
-// desired returns the overlay's StatefulSet.
 func (r remaking) desired() map[string]any {
 	objects := r.Desired[r.step.Cluster]
 	at := slices.IndexFunc(objects, func(o map[string]any) bool {
@@ -82,7 +81,8 @@ func (r remaking) desired() map[string]any {
 	return objects[at]
 }
 
-// orphan deletes the StatefulSet as it was seen. It returns nil if that has not happened, and both results if nobody knows.
+// orphan deletes the StatefulSet with preconditions. It returns nil if it was not deleted, and both a value and an error if the outcome
+// is unknown.
 func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
 	set, err := poolIn(seen, r.step.Cluster, r.step.Payload.Pool)
 	if err != nil {
@@ -111,27 +111,27 @@ func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
 			r.mark(false)
 			return nil, err
 		}
-		return &orphaned{*set, template}, nil // the request was repeated after its answer was lost
+		return &orphaned{*set, template}, nil // the request was retried after its response was lost
 	case err != nil:
 		return &orphaned{*set, template}, fmt.Errorf("%s: %w", detail, err)
 	}
 	return &orphaned{*set, template}, r.wrote("StatefulSet/"+set.Name, "")
 }
 
-// stands reports whether this very StatefulSet is still there.
+// stands compares the UID as well as the name.
 func stands(state regions.ClusterState, set regions.StatefulSetState) bool {
 	now := planner.FindSet(state, set.Name)
 	return now != nil && now.UID == set.UID
 }
 
-// mark tells the rest of the run that the StatefulSet may be missing, smaller or of an older template for now.
+// mark suspends the drift checks while the StatefulSet may be missing, smaller or at an older template.
 func (r remaking) mark(anew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.anew[r.step.Cluster+"/"+r.step.Payload.Pool] = anew
 }
 
-// finish makes the StatefulSet anew, also after a failure or an abort: until then nobody makes a pod that is lost.
+// finish recreates the StatefulSet even after a failure or an abort, because lost pods are not replaced until then.
 func (r remaking) finish(ctx context.Context, gone orphaned, volumes []regions.VolumeTemplate, failed error) error {
 	ctx, cancel := r.Clock.WithTimeout(context.WithoutCancel(ctx), r.timeout())
 	defer cancel()
@@ -146,7 +146,7 @@ func (r remaking) finish(ctx context.Context, gone orphaned, volumes []regions.V
 	return failed
 }
 
-// create makes the StatefulSet with the template that its pods run and with all its replicas, and then applies the object.
+// create creates the StatefulSet with the running template and all its replicas, and then applies the desired object.
 func (r remaking) create(ctx context.Context, gone orphaned, object map[string]any, failed bool) error {
 	apply, was := applyStep(r), gone.set
 	state, err := apply.settled(ctx, was.Name)
@@ -170,7 +170,7 @@ func (r remaking) create(ctx context.Context, gone orphaned, object map[string]a
 		if set.Replicas >= was.Replicas {
 			return nil
 		}
-		return r.pools().setRollout(ctx, seen, set, was.Replicas, was.Replicas) // the last pods were missing
+		return r.pools().setRollout(ctx, seen, set, was.Replicas, was.Replicas) // the highest pods were missing
 	})
 	if err == nil {
 		err = apply.apply(ctx, object)

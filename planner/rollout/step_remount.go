@@ -10,19 +10,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// remountStep restarts a replica whose file systems have not grown while they were mounted.
+// remountStep restarts a replica whose file systems could not be expanded online.
 type remountStep struct{ stepBase }
 
 func (r remountStep) target() regions.ReplicaID { return r.step.Payload.Targets[0] }
 
-// small returns the replica's volumes that have yet to grow.
 func (r remountStep) small(state regions.ClusterState) []regions.Volume {
 	id := r.target()
 	all := regions.VolumesIn(state, id.Pool, id.Ordinal+1, regions.VolumesOf(remaking(r).desired()))
 	return slices.DeleteFunc(all, func(v regions.Volume) bool { return v.Replica != id || v.Fit() != regions.TooSmall })
 }
 
-// waitsForDriver reports whether a volume has yet to grow itself, and not only its file system.
+// waitsForDriver reports whether the volume itself has yet to be expanded, and not only its file system.
 func waitsForDriver(v regions.Volume) bool {
 	return !v.Asked() || v.Claim.Resize.Stage != regions.ResizeOnNode
 }
@@ -32,8 +31,8 @@ func (r remountStep) satisfied(ctx context.Context) (bool, string) {
 	return seen && len(r.small(state)) == 0, "the file system of " + r.target().String() + " is already expanded"
 }
 
-// perform deletes the pod. If the driver needs the volume detached, the StatefulSet goes first: its controller would make the pod again at
-// once. Whatever happens then, the StatefulSet is made anew.
+// perform deletes the pod. If the driver needs the volume detached, it deletes the StatefulSet first, whose controller would otherwise
+// recreate the pod immediately. The StatefulSet is always recreated afterwards.
 func (r remountStep) perform(ctx context.Context) error {
 	if err := r.expandDeferred(ctx); err != nil {
 		return err
@@ -72,8 +71,8 @@ func (r remountStep) perform(ctx context.Context) error {
 	return remaking(r).finish(ctx, *gone, gone.set.Volumes, err)
 }
 
-// expandDeferred runs the grow steps of this cluster that were deferred because of another driver (growStep.satisfied). If this cluster's
-// driver needs detaching too, the first PVC shows that, and the others stay deferred.
+// expandDeferred runs this cluster's expansions that were deferred because of another driver (expandPVCStep.isAlreadyDone). If this
+// cluster's driver needs detaching too, the first PVC shows that, and the others stay deferred.
 func (r remountStep) expandDeferred(ctx context.Context) error {
 	var state regions.ClusterState
 	err := r.pools().until(ctx, resizeRecheck, func(_ context.Context, seen view) error {
@@ -127,7 +126,7 @@ func (r remountStep) awaitOnlineExpansion(ctx context.Context, steps []growStep)
 	return nil
 }
 
-// detach ends the pod that no StatefulSet owns any more, and waits until the driver has done its part.
+// detach deletes the orphaned pod, and waits until the driver has expanded its volumes.
 func (r remountStep) detach(ctx context.Context, before view) error {
 	if _, err := applyStep(r).settled(ctx, r.target().Pool); err != nil {
 		return err
@@ -154,8 +153,8 @@ func (r remountStep) detach(ctx context.Context, before view) error {
 	})
 }
 
-// expandDetached requests the new size once the pod is gone. It returns notYet until the driver has expanded the replica's volumes.
-// If overdue, an error of the driver fails the step, so that the replica comes back.
+// expandDetached requests the new size once the pod is gone. It returns a pendingError until the driver has expanded the replica's
+// volumes. If overdue, a driver error fails the step, so that the replica comes back.
 func (r remountStep) expandDetached(ctx context.Context, before, seen view, overdue bool) error {
 	state := seen.states[r.step.Cluster]
 	if id, found := wentDown(before, seen, r.target()); found {
@@ -177,7 +176,7 @@ func (r remountStep) expandDetached(ctx context.Context, before, seen view, over
 	return nil
 }
 
-// wentDown returns a replica that was up in one view and is not in a later one, as far as that shows its cluster.
+// wentDown returns a replica that was up in before and is down in now. It checks only the clusters in now.
 func wentDown(before, now view, except ...regions.ReplicaID) (regions.ReplicaID, bool) {
 	for _, state := range now.all() {
 		for _, was := range before.states[state.Cluster].Pods {

@@ -13,18 +13,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// removeStep takes members out of the database. Their processes go on until a later step ends them.
+// removeStep removes members from the database. Their pods keep running until a later step scales them down.
 type removeStep struct {
 	stepBase
-	expelled []string // the IDs of members that go although the step names no replica (expelStep)
+	expelled []string // members to remove that the step names no replica for (forceRemoveMembersStep)
 }
 
-// who names those that go.
 func (r removeStep) who() string {
 	return cmp.Or(joinReplicas(r.step.Payload.Targets), "the members in "+strings.Join(r.step.Payload.Leavers, ", "))
 }
 
-// leaving returns the members that have to go and are still there. A replica that is replaced keeps its new one.
+// leaving returns the members that have yet to be removed. A replaced replica keeps its new member.
 func (r removeStep) leaving(seen view, members regions.DatabaseMembers) regions.DatabaseMembers {
 	ids := r.expelled
 	for _, id := range r.step.Payload.Targets {
@@ -68,7 +67,7 @@ func (r removeStep) recorded(seen view) bool {
 	})
 }
 
-// guarded begins once people allow it in every region that it touches, all replicas that stay are up, and the database is healthy.
+// guarded waits until every affected region is approved, all remaining replicas are up, and the database is healthy.
 func (r removeStep) guarded(ctx context.Context) error {
 	for _, cluster := range planner.ClustersWith(r.step.Payload.Targets) {
 		g := r.guard()
@@ -80,8 +79,8 @@ func (r removeStep) guarded(ctx context.Context) error {
 	return r.guard().runAfter(ctx, nil, r.asPlanned, r.begin)
 }
 
-// asPlanned is a reason to look again unless the database is healthy, and as many may fail without the members as the plan says. Nothing
-// else waits for a member that leaves later, and one that has failed since would have to go first.
+// asPlanned returns a pendingError unless the database is healthy and the quorum margin without the targets is as planned. Nothing else
+// waits for a member that is removed later, and if one has failed since planning, it should be removed first.
 func (r removeStep) asPlanned(ctx context.Context, seen view) error {
 	now := regions.MembersNow(r.Topology, seen.all(), regions.UnaskedLeave)
 	now.Layout.Members = slices.DeleteFunc(now.Layout.Members, func(m regions.Member) bool {
@@ -97,7 +96,7 @@ func (r removeStep) asPlanned(ctx context.Context, seen view) error {
 	return r.healthy(ctx, seen)
 }
 
-// begin points the seed names at replicas that stay, and puts on record which members go.
+// begin points the seed DNS names at remaining replicas, and records which members are being removed.
 func (r removeStep) begin(ctx context.Context, seen view) error {
 	members, err := r.roster().read(ctx, seen)
 	if err != nil {
@@ -123,7 +122,8 @@ func (r removeStep) begin(ctx context.Context, seen view) error {
 	return nil
 }
 
-// identified fails if a replica may be a member that cannot be told by its name: it would be ended with its data still on it.
+// identified fails if a replica may be a member that cannot be identified by name, because it would be terminated while it still holds
+// data.
 func (r removeStep) identified(seen view, members regions.DatabaseMembers, id regions.ReplicaID) error {
 	state := seen.states[id.Cluster]
 	if move := state.Record.MoveOf(id); len(members.Of(id)) > 0 || move != nil && len(move.Members) > 0 {
@@ -141,7 +141,8 @@ func (r removeStep) identified(seen view, members regions.DatabaseMembers, id re
 	return nil
 }
 
-// takeOut repeats the profile's command until the members are gone. Its deadline begins anew whenever they hold less data than ever.
+// takeOut repeats the profile's command until the members are gone. The timeout restarts whenever the data that they hold reaches a new
+// low.
 func (r removeStep) takeOut(ctx context.Context) error {
 	d := &departure{removeStep: r, began: r.Now(), least: math.MaxInt}
 	for !d.gone {
@@ -156,16 +157,15 @@ func (r removeStep) takeOut(ctx context.Context) error {
 	return r.wrote("members", "")
 }
 
-// departure is how far members have come on their way out.
 type departure struct {
 	removeStep
 	began, looked time.Time
-	least         int      // copies of data that they held
-	missing       []string // at the last look
+	least         int      // data replicas on the members
+	missing       []string // the wait messages of the last check
 	moved, gone   bool
 }
 
-// longestPause is the longest time between two looks at a departure that takes long.
+// longestPause bounds the backoff while polling a slow removal or rebalance.
 const longestPause = 15 * time.Second
 
 func (d *departure) look(ctx context.Context, _ view) ([]string, error) {
@@ -174,7 +174,7 @@ func (d *departure) look(ctx context.Context, _ view) ([]string, error) {
 	}
 	d.looked = d.Now()
 	seen := d.observeAll(ctx, d.clusters())
-	// An unreachable cluster must not delay a pause. push sends no command then.
+	// An unreachable cluster must not delay a pause. advanceRemoval sends no command then.
 	if d.missing = seen.silent(d.clusters()); len(d.missing) > 0 && d.interrupted(seen) == nil {
 		return d.missing, nil
 	}
@@ -193,7 +193,7 @@ func (d *departure) interrupted(seen view) error {
 	return d.stopIfPaused(seen)
 }
 
-// push tells the database once more who leaves, unless they are gone.
+// push repeats the removal command, unless the members are gone.
 func (d *departure) push(ctx context.Context, seen view) error {
 	members, err := d.roster().read(ctx, seen)
 	if err != nil {
@@ -219,7 +219,7 @@ func (d *departure) push(ctx context.Context, seen view) error {
 	if err != nil {
 		return err
 	}
-	if counted, told := d.Profile.Members.CopiesLeft(said); told { // the list may have none for a member that is down
+	if counted, told := d.Profile.Members.CopiesLeft(said); told { // the member list may have no count for a member that is down
 		holds = counted
 	}
 	d.moved, d.least = holds < d.least, min(holds, d.least)
@@ -229,7 +229,7 @@ func (d *departure) push(ctx context.Context, seen view) error {
 	return notYet("the database to report " + d.who() + " as removed")
 }
 
-// handOver makes sure that none of them leads, and that none of those that leave later takes over. That takes time, so it checks for a
+// handOver ensures that no target is the leader, and that no member that is removed later becomes it. That takes time, so it checks for a
 // pause again.
 func (d *departure) handOver(ctx context.Context, seen view) error {
 	if d.Profile.Hooks.Handover == nil {
@@ -268,7 +268,7 @@ func (r recallStep) takeBack(ctx context.Context, seen view, members regions.Dat
 		move := seen.states[id.Cluster].Record.MoveOf(id)
 		own := given(members, move)
 		if move != nil && (move.Kind == regions.MoveLeaves || len(own) == 0) {
-			own = members.Of(id) // the database decides who is a member, whatever IDs the move has
+			own = members.Of(id) // the database is the source of truth, whatever IDs are recorded
 		}
 		state := seen.states[id.Cluster]
 		exists := planner.FindPod(state, id) != nil || len(regions.DisksOf(state, id, r.Now())) > 0

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// guardReplaced runs an act on a replica that is replaced. If that takes it down, it is guarded like a restart. One that is down already
-// waits for no other, which may have lost its disk as well; but only if a person has named it.
+// guardReplaced runs an action on a replica that is being replaced. If that takes the replica down, it is guarded like a restart. A down
+// replica that the user named waits for no other, since those may have lost their volumes too.
 func (b stepBase) guardReplaced(ctx context.Context, takesDown []regions.ReplicaID, act func(context.Context, view) error) error {
 	id := b.step.Payload.Targets[0]
 	pod := planner.FindPod(b.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
@@ -22,8 +22,8 @@ func (b stepBase) guardReplaced(ctx context.Context, takesDown []regions.Replica
 	return b.guard().runAfter(ctx, takesDown, restartStep{b}.handOver, act)
 }
 
-// replaced puts on record that the replica is back, if this is its last step. The move stays until the database has been checked, so
-// that the same command does not replace it again before that.
+// replaced marks the replacement as finished if this is its last step. The entry stays until the database has been checked, so that
+// re-running the command does not replace the replica again.
 func (b stepBase) replaced(ctx context.Context) error {
 	later := b.plan.Steps[b.number[b.step.ID]:]
 	if slices.ContainsFunc(later, func(s planner.Step) bool {
@@ -34,7 +34,7 @@ func (b stepBase) replaced(ctx context.Context) error {
 	return b.noteMove(ctx, b.step.Payload.Targets[0], regions.MoveReplaced, func(m *regions.Move) { m.Ended = true })
 }
 
-// giveUpStep puts on record which member and which disks of a replica have to go, so that no later run takes the new ones for them.
+// giveUpStep records a replica's old member and volumes, so that no later run mistakes the new ones for them.
 type giveUpStep struct{ stepBase }
 
 func (g giveUpStep) perform(ctx context.Context) error {
@@ -59,7 +59,7 @@ func (g giveUpStep) perform(ctx context.Context) error {
 	})
 }
 
-// former returns the members that have to go. That the database lists them shows that it has a quorum without the disk.
+// former returns the members to remove. A successful listing also proves that the database has a quorum.
 func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID) ([]string, error) {
 	if g.Profile.Members.List == nil {
 		return nil, nil
@@ -79,7 +79,7 @@ func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID)
 	return own.IDs(), nil
 }
 
-// newDiskStep keeps the disks that are on record aside, so that the StatefulSet makes empty ones.
+// newDiskStep retains the recorded volumes and deletes their PVCs, so that the StatefulSet creates empty ones.
 type newDiskStep struct{ stepBase }
 
 func (n newDiskStep) target() regions.ReplicaID { return n.step.Payload.Targets[0] }
@@ -120,7 +120,7 @@ func (n newDiskStep) perform(ctx context.Context) error {
 	}
 	err = n.untilFresh(ctx, n.timeout(), func(ctx context.Context, seen view) error {
 		state := seen.states[n.step.Cluster]
-		if pod := planner.FindPod(state, n.target()); pod != nil && pod.Node != "" { // others keep no claim from going
+		if pod := planner.FindPod(state, n.target()); pod != nil && pod.Node != "" { // an unscheduled pod does not block PVC deletion
 			if err := n.endPod(ctx, state, aside); err != nil {
 				return err
 			}
@@ -145,7 +145,7 @@ func (n newDiskStep) nextIfDenied(ctx context.Context, disks []regions.GivenUp) 
 	return "to cancel the replacement, run `quorate apply`. To finish the replacement, " + finish
 }
 
-// noteVolumes completes the disks, and their record, by the volumes that their claims have got since they were put on record.
+// noteVolumes updates disks and the state ConfigMap with the PVs that were bound after the PVCs were recorded.
 func (n newDiskStep) noteVolumes(ctx context.Context, state regions.ClusterState, disks []regions.GivenUp) error {
 	late := false
 	for i, disk := range disks {
@@ -159,7 +159,7 @@ func (n newDiskStep) noteVolumes(ctx context.Context, state regions.ClusterState
 	return n.noteMove(ctx, n.target(), regions.MoveReplaced, func(m *regions.Move) { m.Disks = withDisks(m.Disks, disks) })
 }
 
-// endPod deletes the replica's pod, unless it has a new disk.
+// endPod does nothing if the pod already has a new volume.
 func (n newDiskStep) endPod(ctx context.Context, state regions.ClusterState, aside keeping) error {
 	pod := planner.FindPod(state, n.target())
 	hasNew := aside.gone(state) == nil && len(regions.DisksOf(state, n.target(), n.Now())) > 0
@@ -178,7 +178,7 @@ func (n newDiskStep) verify(ctx context.Context) error {
 	return n.replaced(ctx)
 }
 
-// forgetEnded takes the moves off the record that only waited for the database to be checked.
+// forgetEnded removes the membership changes that were only waiting for the health check.
 func forgetEnded(r *regions.Record) {
 	for _, m := range r.Moves {
 		if m.Ended {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// replicationStep gives the data as many voters as the promises assume. Rules that the users gave to some of their data
-// stay as they are, and so does a larger number. The gate after it waits for the copies.
+// replicationStep raises the default replication factor to what the survival goal assumes. It keeps a higher value, and the user's rules
+// for specific data. The next health check waits for the replication.
 type replicationStep struct{ stepBase }
 
 func replicationAction(base stepBase) action {
@@ -29,8 +29,7 @@ func (r replicationStep) satisfied(ctx context.Context) (bool, string) {
 	return true, fmt.Sprintf("%s already has replication factor %d", r.Profile.Hooks.Replication.Default, voters)
 }
 
-// voters returns how many voters data has that has no rule of its own. If that cannot be read, missing says what to
-// wait for.
+// voters returns the default number of voters. If the query fails, missing says what to wait for.
 func (r replicationStep) voters(ctx context.Context) (voters int, missing string, err error) {
 	how := r.Profile.Hooks.Replication
 	stdout, err := r.database().ask(ctx, r.observeAll(ctx, r.clusters()), how.Show)
@@ -49,7 +48,7 @@ func (r replicationStep) perform(ctx context.Context) error {
 	if err := r.intend(r.step.Summary, v); err != nil {
 		return err
 	}
-	r.learnCopies(v, false) // the database has to make more of them now
+	r.learnCopies(v, false) // the data is under-replicated from now on
 	return r.database().change(ctx, v, r.Profile.Hooks.Replication.Set, strconv.Itoa(r.step.Payload.Voters))
 }
 

@@ -9,12 +9,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restartStep restarts one replica: its pod is deleted, and its StatefulSet makes it anew as it was.
+// restartStep deletes one replica's pod, which its StatefulSet recreates unchanged.
 type restartStep struct{ stepBase }
 
 func (r restartStep) target() regions.ReplicaID { return r.step.Payload.Targets[0] }
 
-// owed says that the replica's pod is still the one that is to go. A watch does not see the record, so that only a fresh look tells.
+// owed returns "" unless the replica still has the pod that is recorded for a restart. The state ConfigMap is not watched, so this needs
+// a fresh read.
 func (r restartStep) owed(state regions.ClusterState, id regions.ReplicaID) string {
 	if pod := planner.FindPod(state, id); pod != nil && state.Record.Restart.Owes(*pod) {
 		return id.String() + ": pod has not been restarted yet"
@@ -36,7 +37,7 @@ func (r restartStep) perform(ctx context.Context) error {
 	return r.guard().runAfter(ctx, r.step.Disrupts, r.handOver, func(ctx context.Context, seen view) error {
 		state := seen.states[r.step.Cluster]
 		if r.owed(state, r.target()) == "" {
-			return nil // somebody else restarted it: verify waits for the replica
+			return nil // already restarted; verifyStep waits for the replica
 		}
 		if changed := planner.ReturnsChanged(state, r.target()); changed != "" {
 			return outdated(changed)
@@ -48,7 +49,6 @@ func (r restartStep) perform(ctx context.Context) error {
 	})
 }
 
-// handOver has another replica lead.
 func (r restartStep) handOver(ctx context.Context, seen view) error {
 	if r.Profile.Hooks.Handover == nil {
 		return nil
@@ -60,10 +60,9 @@ func (r restartStep) verify(ctx context.Context) error {
 	return r.waits().await(ctx, r.waits().forReplicas(r.step.Payload.Targets, r.step.Payload.Condition, r.owed))
 }
 
-// restartsStep puts on record, in each cluster, which of its pods are to go. Restarts of something else that are on record are given up.
+// restartsStep records in each cluster which of its pods are to be restarted. It replaces any recorded restart with a different scope.
 type restartsStep struct{ stepBase }
 
-// wanted is what people named.
 func (r restartsStep) wanted() planner.Restart {
 	out := planner.Restart{Cluster: r.step.Cluster}
 	if len(r.step.Payload.Targets) > 0 {
@@ -88,7 +87,7 @@ func (r restartsStep) perform(ctx context.Context) error {
 		}
 		err := r.Records.Update(ctx, cluster, func(record *regions.Record) error {
 			if now == nil || record.Restart == nil || record.Restart.Scope != now.Scope {
-				record.Restart = now // else it was written before an answer was lost, or by an earlier run
+				record.Restart = now // otherwise an earlier attempt or run has written it
 			}
 			return nil
 		})
@@ -99,7 +98,7 @@ func (r restartsStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// of is what a cluster has on record from now on; nil: nothing.
+// of returns nil if the restart does not include the cluster.
 func (r restartsStep) of(state regions.ClusterState) *regions.RestartRecord {
 	wanted := r.wanted()
 	if wanted.Cluster != "" && wanted.Cluster != state.Cluster {
@@ -114,11 +113,10 @@ func (r restartsStep) of(state regions.ClusterState) *regions.RestartRecord {
 	return out
 }
 
-// restartedStep takes the restarts off the record once all are done.
+// restartedStep removes the restarts from the state ConfigMaps once all are done.
 type restartedStep struct{ stepBase }
 
-// perform first puts on record everywhere that they have ended: else a run that dies between two clusters would leave some without a word,
-// as one does that dies while it begins.
+// perform first marks the restart as finished in every cluster. Otherwise a crash while clearing would look like a crash while recording.
 func (r restartedStep) perform(ctx context.Context) error {
 	clusters := r.plan.Answering()
 	seen := r.observeAll(ctx, clusters)
@@ -151,7 +149,7 @@ func (r restartedStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// change changes what a cluster has on record of restarts, if it has anything.
+// change does nothing if the cluster has no restart recorded.
 func (r restartedStep) change(ctx context.Context, cluster string, change func(*regions.Record)) error {
 	err := r.Records.Update(ctx, cluster, func(record *regions.Record) error {
 		if record.Restart == nil {
@@ -166,5 +164,4 @@ func (r restartedStep) change(ctx context.Context, cluster string, change func(*
 	return nil
 }
 
-// errNothingRecorded: there is nothing to change.
 var errNothingRecorded = errors.New("no pending restarts are recorded")

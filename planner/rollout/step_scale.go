@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scaleStep raises a pool's replicas. In an installation the replicas start
-// together; later they come one at a time and the step ends with the new one ready.
-// Without a condition it ends as soon as they are asked for.
+// scaleStep raises a pool's replica count. During an installation the replicas start together; later they are added one at a time, and
+// the step finishes when the new one is ready. Without a condition, it finishes after the write.
 type scaleStep struct{ stepBase }
 
 func (s scaleStep) satisfied(ctx context.Context) (bool, string) {
@@ -53,7 +52,7 @@ func (s scaleStep) perform(ctx context.Context) error {
 	})
 }
 
-// grow raises the replicas of a set, unless an earlier run did that already: verify then waits for the replica.
+// grow does nothing if an earlier run has already scaled the StatefulSet.
 func (s scaleStep) grow(ctx context.Context, seen view, set *regions.StatefulSetState) error {
 	want := *s.step.Payload.Replicas
 	switch {

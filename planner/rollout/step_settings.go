@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// settingsStep changes those of the profile's settings that still have their defaults.
+// settingsStep sets the profile's database settings that still have their default values.
 type settingsStep struct{ stepBase }
 
 func (s settingsStep) satisfied(ctx context.Context) (bool, string) {
@@ -15,7 +15,6 @@ func (s settingsStep) satisfied(ctx context.Context) (bool, string) {
 	return err == nil && len(due) == 0, "all database settings are already set"
 }
 
-// due are the settings that nobody has changed.
 func (s settingsStep) due(ctx context.Context, v view) ([]kustomize.Setting, error) {
 	var out []kustomize.Setting
 	for _, setting := range s.Profile.Settings {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// shrinkStep ends the highest replica of a pool, which is no member any more, and keeps its disk aside.
+// shrinkStep terminates a pool's highest replica, which is no longer a member, and retains its volumes.
 type shrinkStep struct{ stepBase }
 
 func (s shrinkStep) target() regions.ReplicaID { return s.step.Payload.Targets[0] }
@@ -49,8 +49,8 @@ func (s shrinkStep) perform(ctx context.Context) error {
 const nextForDeniedShrink = "allow the denied request, then re-run the command. To finish the scale-down without renaming the PVC " +
 	"instead, run `quorate apply --keep-pvc-names`"
 
-// endUnmounted is a reason to look again until the StatefulSet has shrunk, if no pod has mounted the replica's claims. They would go at
-// once, and the StatefulSet would make new ones with which the replica starts as a new member.
+// endUnmounted scales the StatefulSet down before the PVCs are deleted if no pod has mounted them, and returns a pendingError until then.
+// Otherwise they would be removed immediately, and the replica would start as a new member with new PVCs.
 func (s shrinkStep) endUnmounted(ctx context.Context, seen view, aside keeping) error {
 	id, state := s.target(), seen.states[s.step.Cluster]
 	set, pod := planner.FindSet(state, id.Pool), planner.FindPod(state, id)
@@ -67,7 +67,7 @@ func (s shrinkStep) endUnmounted(ctx context.Context, seen view, aside keeping) 
 	return nil
 }
 
-// begin has another region confirm that the replica is no member, and puts its disks on record.
+// begin first has another region confirm that the replica is no longer a member.
 func (s shrinkStep) begin(ctx context.Context, seen view) ([]regions.GivenUp, error) {
 	id, state := s.target(), seen.states[s.step.Cluster]
 	members, err := s.roster().readElsewhere(ctx, seen, s.step.Region)
@@ -88,7 +88,7 @@ func (s shrinkStep) begin(ctx context.Context, seen view) ([]regions.GivenUp, er
 	return ofReplica(state, id, disks), err
 }
 
-// end lowers the StatefulSet's replicas, and is a reason to look again until the pod and its claims are gone.
+// end lowers the StatefulSet's replica count, and returns a pendingError until the pod and its PVCs are gone.
 func (s shrinkStep) end(ctx context.Context, seen view, aside keeping) error {
 	id, state, want := s.target(), seen.states[s.step.Cluster], *s.step.Payload.Replicas
 	set, pod := planner.FindSet(state, id.Pool), planner.FindPod(state, id)
@@ -112,10 +112,10 @@ func (s shrinkStep) end(ctx context.Context, seen view, aside keeping) error {
 	return aside.gone(state)
 }
 
-// nameGoes is how long the name of a replica may outlive its pod before people are told.
+// nameGoes is how long a DNS record may outlive its pod before the run warns.
 const nameGoes = time.Minute
 
-// unnamed waits until the name servers no longer give an address for the replica: another pod may get it.
+// unnamed waits until the replica's name no longer resolves, because another pod may get its address.
 func (s shrinkStep) unnamed(ctx context.Context) error {
 	name, began := dns.ReplicaName(s.Topology, s.target()), s.Now()
 	return s.waits().poll(ctx, wait{
@@ -134,7 +134,7 @@ func (s shrinkStep) unnamed(ctx context.Context) error {
 	})
 }
 
-// through takes the move off the record, unless the StatefulSet made another claim before it shrank.
+// through clears the membership change, unless the StatefulSet created another PVC before it was scaled down.
 func (s shrinkStep) through(ctx context.Context, seen view, disks []regions.GivenUp) error {
 	id, state := s.target(), seen.states[s.step.Cluster]
 	if len(withDisks(disks, regions.DisksOf(state, id, s.Now()))) > len(disks) {
@@ -147,18 +147,16 @@ func (s shrinkStep) through(ctx context.Context, seen view, disks []regions.Give
 	})
 }
 
-// keeping takes the names of their claims from disks, in an order in which none is ever without an owner or lost with its claim.
+// keeping moves PVs from their original PVCs to retained ones, in an order that never leaves a PV unclaimed or deletes it with its PVC.
 type keeping struct {
 	stepBase
 	disks []regions.GivenUp
 }
 
-// retain makes all volumes outlive their claims.
 func (k keeping) retain(ctx context.Context) error {
 	return k.each(ctx, "retain the PV of", k.Volumes.Retain)
 }
 
-// giveUp does that, and then deletes the claims.
 func (k keeping) giveUp(ctx context.Context) error {
 	if err := k.retain(ctx); err != nil {
 		return err
@@ -166,7 +164,7 @@ func (k keeping) giveUp(ctx context.Context) error {
 	return k.each(ctx, "delete", k.Volumes.GiveUp)
 }
 
-// gone is a reason to look again until the claims are gone.
+// gone returns a pendingError while any of the original PVCs exists.
 func (k keeping) gone(state regions.ClusterState) error {
 	for _, disk := range k.disks {
 		if disk.In(state) != nil {
@@ -176,7 +174,7 @@ func (k keeping) gone(state regions.ClusterState) error {
 	return nil
 }
 
-// keep gives the volumes their new claims. The controllers write these volumes too, and may come first.
+// keep binds the PVs to new PVCs. It retries on conflicts, because the controllers write these PVs too.
 func (k keeping) keep(ctx context.Context) error {
 	began := k.Now()
 	keep := func(ctx context.Context, _ string, disk regions.GivenUp) error {
@@ -193,7 +191,7 @@ func (k keeping) keep(ctx context.Context) error {
 // quotaLag is how long a ResourceQuota may still count a PVC that was just deleted.
 const quotaLag = 15 * time.Second
 
-// keepIfAllowed tolerates a ResourceQuota or an admission policy that denies the kept PVC. The original PVC is gone, so failing could
+// keepIfAllowed tolerates a ResourceQuota or an admission policy that denies the retained PVC. The original PVC is gone, so failing could
 // not undo anything and would only block the operation. The PV is retained and recorded, and its claimRef keeps other PVCs from binding.
 func (k keeping) keepIfAllowed(ctx context.Context, disk regions.GivenUp, began time.Time) error {
 	cluster := k.step.Cluster
@@ -222,7 +220,7 @@ func (k keeping) each(ctx context.Context, what string, do func(context.Context,
 	return nil
 }
 
-// withDisks returns both lists in one. Of a claim that is in both, the newer list tells the volume.
+// withDisks takes the PV name from the newer list if a PVC is in both.
 func withDisks(earlier, now []regions.GivenUp) []regions.GivenUp {
 	out := slices.Clone(earlier)
 	for _, disk := range now {
@@ -235,7 +233,7 @@ func withDisks(earlier, now []regions.GivenUp) []regions.GivenUp {
 	return out
 }
 
-// ofReplica returns the disks on record that are the replica's: a record cannot have the claim of another one deleted.
+// ofReplica filters the recorded volumes, so that a state ConfigMap cannot cause the deletion of another replica's PVC.
 func ofReplica(state regions.ClusterState, id regions.ReplicaID, disks []regions.GivenUp) []regions.GivenUp {
 	return slices.DeleteFunc(slices.Clone(disks), func(d regions.GivenUp) bool {
 		return !regions.ClaimOf(state, regions.ClaimState{Name: d.Claim}, id)

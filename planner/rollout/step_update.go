@@ -34,10 +34,10 @@ func (u updateStep) perform(ctx context.Context) error {
 		}
 		state := seen.states[u.step.Cluster]
 		if onRevision(state, u.target()) == "" {
-			return nil // the controller did it meanwhile: verify waits for the replica
+			return nil // already updated; verifyStep waits for the replica
 		}
 		if set.ObservedGeneration < set.Generation {
-			return ErrChanged // its update revision is not the newest template's yet
+			return ErrChanged // its update revision is stale
 		}
 		partition, err := u.partition(state, set)
 		if err != nil {
@@ -47,8 +47,8 @@ func (u updateStep) perform(ctx context.Context) error {
 	})
 }
 
-// prepare returns what has to be done before the target is taken down; nil if there are neither leaders nor addresses
-// to look after, or nothing is promised yet.
+// prepare returns the function that transfers leadership and updates member addresses before the target is taken down. It returns nil if
+// neither applies, or the database is not initialised.
 func (u updateStep) prepare() func(context.Context, view) error {
 	if u.Profile.Hooks.Handover == nil && !u.hasAddresses() || !u.plan.Promise.InForce {
 		return nil
@@ -63,8 +63,8 @@ func (u updateStep) prepare() func(context.Context, view) error {
 	}
 }
 
-// partition returns the partition at which the controller takes the target alone: the present one if that is so
-// already, otherwise exactly the target's ordinal.
+// partition returns a partition at which the controller replaces only the target: the current one if it qualifies, otherwise the target's
+// ordinal.
 func (u updateStep) partition(state regions.ClusterState, set *regions.StatefulSetState) (int, error) {
 	target := u.target()
 	partition := min(set.Partition, target.Ordinal)
@@ -77,7 +77,7 @@ func (u updateStep) partition(state regions.ClusterState, set *regions.StatefulS
 			return 0, outdated(fmt.Sprintf("cannot update only %s: pod %s has a higher ordinal and is also outdated, so the StatefulSet "+
 				"controller would restart that pod first", target, id))
 		default:
-			partition = target.Ordinal // holds this one
+			partition = target.Ordinal // keeps this pod pinned
 		}
 	}
 	return partition, nil
@@ -100,10 +100,9 @@ func (u updateStep) verify(ctx context.Context) error {
 	return u.readdressUpdated(ctx)
 }
 
-// isStuck tells whether the controller may replace the target's pod and knows it, but the pod has an earlier revision
-// and does not serve. Some controllers wait for such a pod to become ready first, which it may never do: those of sets
-// with pod management OrderedReady (kubernetes/kubernetes#67250), and from Kubernetes 1.35.0 to 1.35.3, or wherever
-// MaxUnavailableStatefulSet is on before 1.37, all of them (kubernetes/kubernetes#137409).
+// isStuck reports whether the controller has observed that it may replace the target's pod, but the pod is outdated and not ready. Some
+// controllers wait for such a pod to become ready first, which may never happen: with OrderedReady (kubernetes/kubernetes#67250), and
+// with any policy in Kubernetes 1.35.0 to 1.35.3, or wherever MaxUnavailableStatefulSet is on before 1.37 (kubernetes/kubernetes#137409).
 func (u updateStep) isStuck(v view) bool {
 	state := v.states[u.step.Cluster]
 	set, pod := planner.FindSet(state, u.target().Pool), planner.FindPod(state, u.target())
@@ -111,8 +110,8 @@ func (u updateStep) isStuck(v view) bool {
 		pod.Revision != set.UpdateRevision && !pod.Terminating && !pod.Up()
 }
 
-// free deletes the target's pod if it is stuck. A fresh picture decides that: a watched one may be older than the lower
-// partition, without which the controller would make the pod as it was.
+// free decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate the pod at
+// its old revision.
 func (u updateStep) free(ctx context.Context) error {
 	fresh := u.observeAll(ctx, []string{u.step.Cluster})
 	if !u.isStuck(fresh) {
@@ -128,7 +127,7 @@ func (u updateStep) free(ctx context.Context) error {
 	return u.pools().deletePod(ctx, *planner.FindPod(state, u.target()))
 }
 
-// onRevision says that a replica's pod is not of its set's update revision.
+// onRevision returns "" if the replica's pod is at its StatefulSet's update revision.
 func onRevision(state regions.ClusterState, id regions.ReplicaID) string {
 	set, pod := planner.FindSet(state, id.Pool), planner.FindPod(state, id)
 	switch {
@@ -142,9 +141,8 @@ func onRevision(state regions.ClusterState, id regions.ReplicaID) string {
 	return ""
 }
 
-// replaceStep deletes pods that do not serve, so that the controller makes them
-// anew. A pod that came back meanwhile is left alone, unless it is ready without a
-// database to serve.
+// replaceStep deletes pods that are not serving, so that the controller recreates them. A pod that has recovered is left alone, unless it
+// is ready without a database to serve.
 type replaceStep struct{ stepBase }
 
 func (r replaceStep) perform(ctx context.Context) error {

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// waitStep waits until its targets are running, or ready and named.
+// waitStep waits until its targets are running, or are ready and have their DNS records.
 type waitStep struct{ stepBase }
 
 func (w waitStep) perform(context.Context) error { return nil }
@@ -19,7 +19,7 @@ func (w waitStep) verify(ctx context.Context) error {
 	return w.waits().await(ctx, until)
 }
 
-// namesStep waits until the name server gives every target exactly its pod's addresses.
+// namesStep waits until every target's DNS name resolves to exactly its pod's addresses.
 type namesStep struct{ stepBase }
 
 func (n namesStep) perform(context.Context) error { return nil }
@@ -33,13 +33,12 @@ func (n namesStep) verify(ctx context.Context) error {
 	})
 }
 
-// calmRecheck is the least time between two looks while all is well: watches tell of changes, and a replica that was
-// away between two looks is recognised by the time since which it serves.
+// calmRecheck is the minimum time between two reads while all replicas are healthy. Watches report changes, and a restart between two
+// reads shows in the pod's ready time.
 const calmRecheck = 2 * time.Second
 
-// soakStep waits until all replicas have stayed ready for the whole duration. Its
-// clock starts at the first healthy look and starts anew after an unhealthy one, or when
-// a replica restarted between two looks; after that the database's gate is asked again.
+// soakStep waits until all replicas have stayed ready for the whole duration. The timer starts at the first healthy read, and restarts
+// after an unhealthy read or a pod restart. In that case, database health is checked again at the end.
 type soakStep struct{ stepBase }
 
 func (s soakStep) perform(context.Context) error { return nil }
@@ -58,7 +57,7 @@ func (s soakStep) verify(ctx context.Context) error {
 		clusters: s.clusters(), deadline: duration + s.timeout(), recheck: recheck, yields: true,
 		due: func() time.Duration { return watch.left(s.Now(), duration) },
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			// Freshly each time: an old picture would look like a replica that restarted.
+			// Always re-read, because a stale snapshot would look like a restart.
 			v := s.observeAll(ctx, s.clusters())
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err

@@ -10,17 +10,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Withdrawal takes from a leaving cluster what is in no overlay. Each method may be called again, and returns notes on what stays.
+// Withdrawal deletes the objects of a removed cluster that are in no overlay. Each method is idempotent, and returns notes on what
+// remains.
 type Withdrawal interface {
-	// EndAuthority deletes the cluster's key of the certificate authority, once a cluster that stays is seen to keep the same.
+	// EndAuthority deletes the cluster's copy of the CA key, after verifying that a remaining cluster has the same key.
 	EndAuthority(ctx context.Context, cluster string) (stays []string, err error)
-	// EndLeases deletes the cluster's Leases, unless others than the holder have them.
+	// EndLeases deletes the cluster's Leases, except those with a different holder.
 	EndLeases(ctx context.Context, cluster, holder string) (stays []string, err error)
-	// EndAccess deletes the account with which the name server of the leaving cluster watches another one.
+	// EndAccess deletes the ServiceAccount with which the removed cluster's DNS server watches another cluster.
 	EndAccess(ctx context.Context, cluster, leaver string) (stays []string, err error)
 }
 
-// withdrawStep deletes what quorate made in a cluster that leaves. The record goes last: while it is there, the next plan has this step.
+// withdrawStep deletes what quorate created in a removed cluster. The state ConfigMap goes last, because the next plan has this step as
+// long as it exists.
 type withdrawStep struct{ stepBase }
 
 func (w withdrawStep) perform(ctx context.Context) error {
@@ -43,7 +45,7 @@ func (w withdrawStep) perform(ctx context.Context) error {
 			return err
 		}
 	}
-	w.releaseEvictions(ctx) // their renewal still names the cluster
+	w.releaseEvictions(ctx) // the renewal still includes this cluster
 	w.lock.letGo(ctx, w.Clock, w.step.Cluster)
 	if err := w.noteLeftovers(w.Withdrawal.EndLeases(ctx, w.step.Cluster, w.Run)); err != nil {
 		return err
@@ -51,7 +53,7 @@ func (w withdrawStep) perform(ctx context.Context) error {
 	return ifDenied(w.endRecord(ctx, seen.states[w.step.Cluster]), nextIfDeleteDenied)
 }
 
-// deserted waits until nothing of a replica is left in the cluster, and no name leads there.
+// deserted waits until the cluster has no pods of replicas and no DNS record.
 func (w withdrawStep) deserted(ctx context.Context) (seen view, err error) {
 	err = w.waits().poll(ctx, wait{
 		clusters: w.clusters(), deadline: w.timeout(), recheck: nameServerRecheck, yields: true,
@@ -89,7 +91,8 @@ func (w withdrawStep) record() regions.ObjectRef {
 	return regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: declared.Namespace, Name: name}
 }
 
-// deleteObjects deletes everything but the record, and waits until it is gone, including StatefulSets that an earlier run deleted.
+// deleteObjects deletes everything but the state ConfigMap, and waits until it is gone, including StatefulSets that an earlier run
+// deleted.
 func (w withdrawStep) deleteObjects(ctx context.Context, state regions.ClusterState) error {
 	refs := slices.DeleteFunc(slices.Clone(w.step.Payload.Objects), func(ref regions.ObjectRef) bool { return ref == w.record() })
 	for _, ref := range refs {
@@ -109,7 +112,7 @@ func (w withdrawStep) deleteObjects(ctx context.Context, state regions.ClusterSt
 	return w.awaitDeleted(ctx, refs...)
 }
 
-// endSet deletes a StatefulSet while it has no replica. The claims that it would take along have other names by now, or none is left.
+// endSet fails if the StatefulSet has replicas. Any PVCs that it would cascade to have been renamed or deleted by now.
 func (w withdrawStep) endSet(ctx context.Context, name string) error {
 	there := []string{w.step.Cluster}
 	return w.waits().poll(ctx, wait{
@@ -131,8 +134,8 @@ func (w withdrawStep) endSet(ctx context.Context, name string) error {
 	})
 }
 
-// endRecord deletes the record. Where disks were given up under their own names, that alone stays on it: a cluster that came back
-// would start them otherwise. The same goes for retained PVs without a PVC, which nothing else in the namespace names.
+// endRecord keeps a minimal ConfigMap if PVCs were retained under their original names, because a re-added cluster would otherwise start
+// replicas on them. The same goes for retained PVs without a PVC, which nothing else in the namespace names.
 func (w withdrawStep) endRecord(ctx context.Context, state regions.ClusterState) (err error) {
 	if w.Retention != nil {
 		if state, err = w.Retention.Find(ctx, w.step.Cluster); err != nil {
@@ -152,7 +155,7 @@ func (w withdrawStep) endRecord(ctx context.Context, state regions.ClusterState)
 	return w.wrote(w.record().String(), "")
 }
 
-// sharesCluster tells whether a cluster that stays is another namespace of the same Kubernetes cluster. The authority is kept for both.
+// sharesCluster reports whether a remaining cluster is another namespace of the same Kubernetes cluster. The two then share the CA key.
 func sharesCluster(v view, t *regions.Topology, leaver string) bool {
 	return slices.ContainsFunc(v.all(), func(s regions.ClusterState) bool {
 		return s.UID == v.states[leaver].UID && !regions.Leaves(t, s.Cluster)
@@ -167,7 +170,8 @@ func (b stepBase) noteLeftovers(notes []string, err error) error {
 	return err
 }
 
-// forgetStep takes a cluster off the records of the others. Once most have forgotten it no plan looks for it, so its tokens end before.
+// forgetStep removes a cluster from the other state ConfigMaps. Once a majority has dropped it, no plan finds it, so its tokens are
+// revoked first.
 type forgetStep struct{ stepBase }
 
 func (f forgetStep) perform(ctx context.Context) error {
@@ -200,8 +204,8 @@ func (f forgetStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// recordRemoved records where the cluster's retained PVs are, in every remaining cluster before any of them forgets it. It also copies the
-// earlier entries that a majority has, so that they survive when clusters are replaced one by one.
+// recordRemoved records the cluster's retained PVs in every remaining cluster, before any of them drops it. It also copies the earlier
+// entries that a majority has, so that they survive when clusters are replaced one by one.
 func (f forgetStep) recordRemoved(ctx context.Context, seen view) error {
 	if f.Retention == nil {
 		return nil

@@ -6,15 +6,14 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// way is how steps of one kind are run.
+// way maps one kind of step to its implementation.
 type way struct {
 	kind planner.Kind
-	hook string // of planner.KindHook: which one
+	hook string // the hook, for planner.KindHook
 	run  func(stepBase) action
 }
 
-// ways has one row for each kind of step, as planner/kinds.go has, with the type that runs it. The function returns nil
-// if the profile does not know how.
+// ways has one entry for each kind of step in [planner.AllTraits]. newAction returns nil if the profile does not support the step.
 func ways() []way {
 	return []way{
 		{planner.KindNamespace, "", func(b stepBase) action { return applyStep{b} }},
@@ -69,7 +68,6 @@ func ways() []way {
 	}
 }
 
-// action returns what runs a step.
 func (x *execution) action(s planner.Step) (action, error) {
 	for _, w := range ways() {
 		if w.kind != s.Kind || w.hook != s.Payload.Hook {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Every kind of step has a type that runs it, except those that no plan has yet.
+// Kinds that no plan uses yet are exempt.
 func TestEveryKindIsRun(t *testing.T) {
 	t.Parallel()
 	none := []planner.Kind{planner.KindDNS, planner.KindApprove}
@@ -23,7 +23,7 @@ func TestEveryKindIsRun(t *testing.T) {
 	}}}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {
-			continue // of another version of quorate
+			continue // a hook of another quorate version
 		}
 		step := planner.Step{ID: "it", Kind: kind.Kind, Payload: planner.Payload{
 			Hook: kind.Hook, Rebuilt: &planner.Successor{}, ScaleIn: &regions.ScaleInUpdate{},

@@ -6,15 +6,15 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// ticker ticks at an interval. If something takes longer than that, the missed ticks are skipped.
+// ticker ticks at an interval, and skips missed ticks.
 type ticker struct {
-	every time.Duration // 0: it never ticks
+	every time.Duration // 0 disables it
 	next  time.Time
 }
 
 func newTicker(every time.Duration, now time.Time) *ticker { return &ticker{every, now.Add(every)} }
 
-// left is how long it is until the next tick; 0: it never comes.
+// left returns 0 if the ticker is disabled.
 func (b *ticker) left(now time.Time) time.Duration {
 	if b.every == 0 {
 		return 0
@@ -22,7 +22,7 @@ func (b *ticker) left(now time.Time) time.Duration {
 	return max(b.next.Sub(now), time.Nanosecond)
 }
 
-// over tells, once for each tick, that it is due.
+// over returns true once for each tick that is due.
 func (b *ticker) over(now time.Time) bool {
 	if b.every == 0 || now.Before(b.next) {
 		return false
@@ -32,7 +32,7 @@ func (b *ticker) over(now time.Time) bool {
 	return true
 }
 
-// soonest returns the shortest of some durations; 0 means never.
+// soonest returns clock.Forever if no duration is positive.
 func soonest(durations ...time.Duration) time.Duration {
 	out := clock.Forever
 	for _, d := range durations {

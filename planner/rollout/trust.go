@@ -10,25 +10,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CertificateFiles tells which files have reached a replica. A kubelet takes up to a minute or so to bring a changed
-// Secret into a pod that runs.
+// CertificateFiles checks which certificate files have reached a replica. A kubelet takes about a minute to update a mounted Secret.
 type CertificateFiles interface {
-	// Arrived tells whether a replica has received the files that say whom it is to trust, whether it has read them or
-	// not.
+	// Arrived reports whether a replica has received the CA bundle, even if it has not loaded it yet.
 	Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
 }
 
-// HandingOn gives replicas what cert-manager issued for them. No key ever passes through the engine.
+// HandingOn distributes the certificates that cert-manager issued to the replicas. Private keys never pass through the engine.
 type HandingOn interface {
-	// Trust changes whom the replicas of a cluster trust. They keep the certificates that they have.
+	// Trust changes the CA bundle of a cluster's replicas, and keeps their certificates.
 	Trust(ctx context.Context, cluster string, given regions.CertificatesState) error
-	// HandOn gives them the certificates that were issued.
+	// HandOn gives the replicas the issued certificates.
 	HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error
-	// EraseIssued deletes a Secret of a cluster that cert-manager filled. If that may not be deleted, it says why.
+	// EraseIssued deletes a Secret that cert-manager populated, or returns why it may not be deleted.
 	EraseIssued(ctx context.Context, cluster, name string) (why string, err error)
 }
 
-// certified are the replicas of a cluster that serve with certificates.
 func (c certificatesStep) certified(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, id := range planner.Expected(state) {
@@ -39,8 +36,8 @@ func (c certificatesStep) certified(state regions.ClusterState) []regions.Replic
 	return out
 }
 
-// arrive waits until all replicas have received their files, if those of all clusters have to read them at the same
-// moment: replicas that have read them refuse those that have not.
+// arrive waits until the replicas of all clusters have received their files, if they must reload at the same time. Replicas that have
+// reloaded reject those that have not.
 func (c certificatesStep) arrive(ctx context.Context) error {
 	if !c.step.Payload.Together || c.Files == nil || len(c.Profile.Certificates.Reload) == 0 {
 		return nil
@@ -70,13 +67,13 @@ func (c certificatesStep) arrive(ctx context.Context) error {
 	})
 }
 
-// unproven tells whether no run has seen yet that the replicas show the certificates that they were given.
+// unproven reports whether no run has confirmed yet that the replicas present their current certificates.
 func (c certificatesStep) unproven(v view) bool {
 	return v.states[c.step.Cluster].Record.Trust.Unproven != ""
 }
 
-// doubt records that replicas are about to get certificates, so that after a crash the next run makes sure that they
-// show them. In an installation no replica serves yet that could show former ones.
+// doubt is called before new certificates are written, so that the next run verifies them after a crash. It does nothing while no replica
+// serves, as during an installation.
 func (c certificatesStep) doubt(ctx context.Context, v view) error {
 	if len(c.certified(v.states[c.step.Cluster])) == 0 {
 		return nil
@@ -84,15 +81,15 @@ func (c certificatesStep) doubt(ctx context.Context, v view) error {
 	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) { r.Unproven = cmp.Or(r.Unproven, c.Run) })
 }
 
-// prove records whom the replicas trust, now that they show what they were given.
+// prove records the replicas' CA bundle, now that they present their new certificates.
 func (c certificatesStep) prove(ctx context.Context, trusted string) error {
 	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) {
 		*r = regions.TrustRecord{Trusted: trusted}
 	})
 }
 
-// recordTrustedCAs records whom the replicas trust if an earlier version of quorate gave them their certificates. If that fails
-// in a cluster, the next run does it.
+// recordTrustedCAs records the CA bundle of clusters whose certificates an earlier version of quorate issued. After a failure, the next
+// run retries.
 func (x *execution) recordTrustedCAs(ctx context.Context) {
 	for _, cluster := range x.clusters() {
 		if trusted := x.Trusted[cluster]; trusted != "" {
@@ -107,8 +104,7 @@ func (x *execution) recordTrustedCAs(ctx context.Context) {
 	}
 }
 
-// updateTrustRecord changes that part of a cluster's record. If there is no record yet, it does nothing: the step that makes the
-// record adds this part.
+// updateTrustRecord does nothing if the state ConfigMap does not exist yet; the step that creates it adds this entry.
 func (x *execution) updateTrustRecord(ctx context.Context, cluster string, edit func(*regions.TrustRecord)) error {
 	err := x.Records.Update(ctx, cluster, func(r *regions.Record) error {
 		if !r.Exists {

@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// unhealthy returns the replicas that others cannot count on, each with what is wrong: those that are down, those that
-// their own controller is about to take down (an earlier run, or somebody else, left a partition low), and those whose
-// names the name server answers wrongly.
+// unhealthy returns, with a reason for each, the replicas that are down, have a wrong DNS record, or are about to be restarted by their
+// controller because a partition was left low.
 func (g guard) unhealthy(ctx context.Context, v view) map[regions.ReplicaID]string {
 	out := downReasons(v)
 	for _, state := range v.all() {
@@ -24,7 +23,6 @@ func (g guard) unhealthy(ctx context.Context, v view) map[regions.ReplicaID]stri
 	return out
 }
 
-// downReasons says which replicas are down and why.
 func downReasons(v view) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	for id := range planner.Down(v.all()) {
@@ -36,8 +34,7 @@ func downReasons(v view) map[regions.ReplicaID]string {
 	return out
 }
 
-// aboutToBeReplaced lists the replicas at or above their pool's partition that are not at its newest revision: the
-// controller replaces them by itself.
+// aboutToBeReplaced returns the outdated replicas at or above their partition, which the controller replaces by itself.
 func aboutToBeReplaced(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, set := range state.StatefulSets {

@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// markUnverified records, before anything healthy is taken down or added, that this run has to check the database
-// afterwards. If the run ended in between, with every replica as wanted, the next plan would otherwise find nothing to
-// do.
+// markUnverified records, before any replica is disrupted or added, that a health check must follow. Otherwise, after a crash with every
+// replica up to date, the next plan would find nothing to do.
 func (x *execution) markUnverified(ctx context.Context) error {
 	if err := x.introduce(ctx); err != nil {
 		return err
@@ -24,14 +23,12 @@ func (x *execution) markUnverified(ctx context.Context) error {
 		func(d *regions.DatabaseRecord) bool { return d.Unverified == "" }, x.Run)
 }
 
-// owesCheck tells whether the run changes replicas of a database that has data. Then it has to make sure after each
-// that it serves, with whatever gates and soaks there are.
+// owesCheck reports whether the run changes replicas of an initialised database, and so must run health checks and soaks afterwards.
 func (x *execution) owesCheck() bool {
 	return x.plan.Promise.InForce && slices.ContainsFunc(x.plan.Steps, planner.Step.ChangesReplicas)
 }
 
-// markVerified records that the database was checked, which this run or an earlier one still had to do. By now every
-// step is done, and the checks are among them.
+// markVerified clears the marker that this run or an earlier one set. All steps, including the health checks, are done by now.
 func (x *execution) markVerified(ctx context.Context) error {
 	if !x.owesCheck() && !(x.plan.Promise.InForce && x.plan.Has(func(t planner.Traits) bool { return t.Replicas == planner.Looks })) {
 		return nil
@@ -47,8 +44,8 @@ func (x *execution) markVerified(ctx context.Context) error {
 		func(d *regions.DatabaseRecord) bool { return d.Unverified != "" }, "")
 }
 
-// named waits until the name server gives the right addresses for every replica that serves. A run asks for each one
-// that it changes, but one that was killed may not have got that far.
+// named waits until every serving replica has a correct DNS record. A run checks each replica that it changes, but a killed run may not
+// have got that far.
 func (s stepBase) named(ctx context.Context) error {
 	return s.waits().await(ctx, wait{
 		clusters: s.clusters(), deadline: s.timeout(), recheck: nameRecheck,
@@ -58,7 +55,7 @@ func (s stepBase) named(ctx context.Context) error {
 	})
 }
 
-// recordAll sets Unverified in every cluster where it is to be set, all at once.
+// recordAll updates all clusters in parallel.
 func (x *execution) recordAll(ctx context.Context, step, detail string, due func(*regions.DatabaseRecord) bool, run string) error {
 	if err := x.Journal.Append(journal.Entry{Event: journal.StepIntended, Step: step, Detail: detail}); err != nil {
 		return err

@@ -3,14 +3,11 @@ package rollout
 import "time"
 
 const (
-	// firstMessageAfter is how long a wait may take without a word.
 	firstMessageAfter = time.Second
-	// messagesApart is the least time between two words of one wait.
-	messagesApart = 3 * time.Second
+	messagesApart     = 3 * time.Second
 )
 
-// waitMessages reports what a wait waits for, and calmly, so that a reader at 3 a.m. sees what lasts and not what
-// passes. Once a message is due, it is always the newest.
+// waitMessages rate-limits the messages of a wait, so that short-lived states are not shown. It always emits the newest text.
 type waitMessages struct {
 	say         func(string)
 	now         func() time.Time
@@ -18,8 +15,7 @@ type waitMessages struct {
 	said, text  string
 }
 
-// update takes the newest text and says it if it is due; otherwise it tells
-// after how long it will be. Zero: nothing is left to say.
+// update emits text if a message is due, and otherwise returns the time until one is. Zero means that nothing is pending.
 func (n *waitMessages) update(text string) time.Duration {
 	n.text = text
 	if text == n.said {
@@ -36,7 +32,6 @@ func (n *waitMessages) update(text string) time.Duration {
 	return 0
 }
 
-// repeat says the newest text now.
 func (n *waitMessages) repeat() {
 	n.said, n.last = n.text, n.now()
 	n.say(n.text)

@@ -13,39 +13,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// waits is how a step waits for clusters and replicas, never without a message and never without an end.
+// waits implements a step's waits. Every wait reports what it waits for, and has a timeout.
 type waits struct{ stepBase }
 
-// condition says what is still missing, in words for people; nothing missing
-// ends the wait. An error ends it at once.
+// condition returns human-readable descriptions of what is still pending. An empty result or an error ends the wait.
 type condition func(ctx context.Context, v view) (missing []string, err error)
 
-// wait is one wait: for what, over which clusters, and how long.
 type wait struct {
 	clusters     []string
 	deadline     time.Duration
-	recheck      time.Duration // evaluate that often too, not only after changes; 0: never
+	recheck      time.Duration // 0 means evaluate only after changes
 	stillMissing condition
-	// due is how long after the last evaluation the condition may become true just because time passes; nil or zero:
-	// not known. Without it, a wait for a duration would end only at the recheck that follows.
+	// nextCheckIn returns when the condition may become true just because time passes; nil or zero means unknown. Without it, a wait for
+	// a duration would overshoot until the next poll.
 	due func() time.Duration
-	// yields says that the wait changes nothing and completes nothing, so that it may end when somebody asks to stop.
+	// interruptible means that the wait changes and completes nothing, so a stop request may end it.
 	yields bool
-	// awaits is set at every evaluation to what no cluster can bring; nil: the wait is for nothing of that kind.
+	// reason, if not nil, points to the user action or maintenance window that the last evaluation waits for.
 	awaits *Awaited
 }
 
-// nameRecheck is how often a wait for names asks the name server again: names
-// cannot be watched.
+// nameRecheck is needed because DNS records cannot be watched.
 const nameRecheck = 200 * time.Millisecond
 
-// freshLook is how long a watch is believed that something is still missing. It may have listed another cluster, as
-// after an address was given to another one, and would then never be right again.
+// freshLook is how long a wait relies on a watch before it re-reads the clusters. A watch may have connected to a different cluster, for
+// example after an address was reassigned, and would never recover.
 const freshLook = 30 * time.Second
 
-// await waits until the condition is true. Watches tell when to look, and a fresh, consistent read decides: a watched
-// picture may be older than the run's own last write, and must neither end a wait nor make it fail. An evacuated region
-// is not watched, so only fresh reads show it.
+// await waits until the condition holds. Watches trigger the evaluation, but a consistent read decides: a watched state may predate the
+// run's last write, and must neither end nor fail a wait. An evacuated region is not watched, so it is always read.
 func (w waits) await(ctx context.Context, until wait) error {
 	watched, looked, all := until.stillMissing, w.Now(), w.watches(until.clusters)
 	until.stillMissing = func(ctx context.Context, v view) ([]string, error) {
@@ -60,14 +56,13 @@ func (w waits) await(ctx context.Context, until wait) error {
 	return w.poll(ctx, until)
 }
 
-// watches tells whether this run watches all of these clusters.
 func (w waits) watches(clusters []string) bool {
 	watched := w.execution.clusters()
 	return !slices.ContainsFunc(clusters, func(cluster string) bool { return !slices.Contains(watched, cluster) })
 }
 
-// poll evaluates a condition after every change of the watched picture, until it is true or the deadline passes. The
-// condition has the last word: one that decides something reads freshly itself.
+// poll evaluates a condition after every watched change, until it holds or the timeout expires. The result is final, so a condition that
+// decides something must re-read the clusters itself.
 func (w waits) poll(ctx context.Context, until wait) error {
 	limited, cancel := w.Clock.WithTimeout(ctx, until.deadline)
 	defer cancel()
@@ -104,7 +99,6 @@ func (w waits) poll(ctx context.Context, until wait) error {
 	}
 }
 
-// left calls due, if there is one.
 func (w wait) left() time.Duration {
 	if w.due == nil {
 		return 0
@@ -112,8 +106,8 @@ func (w wait) left() time.Duration {
 	return w.due()
 }
 
-// ended returns why a wait ended before its condition was true: the run was aborted, or the deadline passed. The
-// deadline may have cut the last look short, so the error names what was missing before it.
+// ended returns why a wait ended early. The timeout may have interrupted the last evaluation, so the error names what was pending before
+// it.
 func (w waits) ended(ctx context.Context, until wait, missing string, err error) error {
 	switch {
 	case ctx.Err() != nil:
@@ -133,11 +127,10 @@ func (w waits) tell(until wait, text string, began time.Time) {
 	w.emit(e)
 }
 
-// lookAgain bounds the last look at clusters for a message.
+// lookAgain bounds the final read of the clusters for a timeout's error message.
 const lookAgain = 10 * time.Second
 
-// overdue returns the error of a wait whose deadline has passed. It keeps the cause, so that a cluster that does not
-// answer can be told apart from a replica that does not come back.
+// overdue wraps the cause, so that an unreachable cluster can be distinguished from a replica that does not recover.
 func (w waits) overdue(ctx context.Context, until wait, missing string, cause error) error {
 	ctx, cancel := w.Clock.WithTimeout(ctx, lookAgain)
 	defer cancel()
@@ -145,7 +138,7 @@ func (w waits) overdue(ctx context.Context, until wait, missing string, cause er
 		cause = w.observeAll(ctx, until.clusters).firstError()
 	}
 	text := "timed out after " + until.deadline.String()
-	if missing != "" { // otherwise not even the first look ended
+	if missing != "" { // otherwise the first evaluation did not finish
 		text += " waiting for " + missing
 	}
 	if cause != nil {
@@ -154,7 +147,7 @@ func (w waits) overdue(ctx context.Context, until wait, missing string, cause er
 	return late(text)
 }
 
-// waitText names the first few of what is missing.
+// waitText joins the first few messages.
 func waitText(missing []string) string {
 	const shown = 3
 	if len(missing) <= shown {
@@ -163,8 +156,8 @@ func waitText(missing []string) string {
 	return fmt.Sprintf("%s; and %d more", strings.Join(missing[:shown], "; "), len(missing)-shown)
 }
 
-// forReplicas is a wait until the targets meet a condition. If they have to be ready, the name server must also give
-// each one exactly its pod's addresses. The wait fails early for a pod that will not start by itself.
+// forReplicas waits until the targets meet a condition. Ready targets must also have correct DNS records. The wait fails early for a pod
+// that cannot start.
 func (w waits) forReplicas(
 	targets []regions.ReplicaID, want planner.Condition, check func(regions.ClusterState, regions.ReplicaID) string,
 ) wait {
@@ -200,13 +193,12 @@ func (w waits) forReplicas(
 	return wait{clusters: planner.ClustersWith(targets), deadline: w.timeout(), recheck: nameRecheck, stillMissing: stillMissing}
 }
 
-// notYet is a reason to look again, in words for people; it is no failure.
+// notYet is not a failure: it describes what to wait for before retrying.
 type notYet string
 
 func (n notYet) Error() string { return string(n) }
 
-// retryChanged turns what can mend itself (a changed object, a condition that is not true yet) into something to wait
-// for.
+// retryChanged converts a pendingError or ErrConflict into a wait message, and returns other errors unchanged.
 func retryChanged(err error, cluster string) ([]string, error) {
 	var reason notYet
 	switch {

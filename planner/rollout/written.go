@@ -6,8 +6,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// written remembers how the latest runs and topologies of a record change when this run is added. Most clusters have
-// the same on record, so this is worked out once for all of them.
+// written memoizes the result of adding this run to the recorded runs and topologies. Most clusters have the same history, so it is
+// computed once.
 type written struct {
 	mu         sync.Mutex
 	run        regions.RunRecord
@@ -15,7 +15,7 @@ type written struct {
 	topologies became[regions.Topologies]
 }
 
-// became is a change that was worked out, and its result.
+// became is the last input and result of an update function.
 type became[T comparable] struct {
 	known         bool
 	before, after T
@@ -30,7 +30,6 @@ func (b *became[T]) of(before T, change func(T) (T, error)) (T, error) {
 	return b.after, b.err
 }
 
-// runsWith returns the latest runs with this one.
 func (w *written) runsWith(before regions.Runs, run regions.RunRecord) (regions.Runs, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -40,7 +39,7 @@ func (w *written) runsWith(before regions.Runs, run regions.RunRecord) (regions.
 	return w.runs.of(before, func(r regions.Runs) (regions.Runs, error) { return r.With(run) })
 }
 
-// topologiesWith returns the latest topologies with that of this run, which stays the same while it lasts.
+// topologiesWith assumes that text does not change during a run.
 func (w *written) topologiesWith(before regions.Topologies, text string) (regions.Topologies, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -61,7 +61,7 @@ func TestRangesOfPods(t *testing.T) {
 	}
 }
 
-// Whatever two clusters show: the ranges of each contain its pods, and they overlap only if what the clusters use now does.
+// A cluster's inferred ranges contain its node CIDRs, and overlap another cluster's only if the used ranges do.
 func TestRangesKeepClustersApart(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

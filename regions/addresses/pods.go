@@ -1,5 +1,5 @@
-// Package addresses tells which addresses a cluster gives to its pods and Services, from what can be seen of them. No API of
-// Kubernetes names the range of all pods, and each network plugin has its own way.
+// Package addresses infers a cluster's pod and Service CIDRs from its observed state. No Kubernetes API reports the whole pod range, and
+// every CNI plugin allocates differently. Start with Pods.InferCIDRs and Services.FindFreeIP.
 package addresses
 
 import (
@@ -7,43 +7,42 @@ import (
 	"slices"
 )
 
-// Pods is what a cluster shows of its pods' addresses.
+// Pods holds what was observed about a cluster's pod addresses.
 type Pods struct {
-	// Seen are the addresses of pods that run, sorted, without those of pods that use the address of their node.
+	// Seen lists the sorted IPs of running pods, excluding host-network pods.
 	Seen []netip.Addr
-	// Nodes are the ranges that the nodes name for their pods (node.spec.podCIDRs). Some networks have no such ranges, and some
-	// do not use them.
+	// Nodes lists the nodes' spec.podCIDRs. Some CNI plugins do not set or use them.
 	Nodes []netip.Prefix
-	// Named are the ranges that programs of the cluster itself are started with (--cluster-cidr of kube-proxy).
+	// Named lists the ranges in the flags of cluster components (kube-proxy's --cluster-cidr).
 	Named []netip.Prefix
 }
 
-// Source says what the ranges of a cluster's pods were concluded from.
+// Source is the evidence from which pod CIDRs were inferred.
 type Source string
 
-// The sources, the surest first.
+// The sources, most reliable first.
 const (
-	Named   Source = "named"    // by the cluster's own programs, for all pods
-	PerNode Source = "per-node" // each node has its own range
-	Seen    Source = "seen"     // the addresses of the pods that run
-	Unknown Source = ""         // nothing shows them
+	Named   Source = "named"
+	PerNode Source = "per-node"
+	Seen    Source = "seen"
+	Unknown Source = ""
 )
 
-// How far apart addresses may lie to belong to one range, and the smallest range that is concluded from the address of a single
-// pod, for IPv4 and IPv6. A VPC of AWS has blocks of /16 (IPv6: /56) at most, and the ranges of nodes are of /24 (/64) in most clusters.
+// The widest prefix within which addresses are grouped, and the narrowest prefix inferred from a pod IP. An AWS VPC block is at most /16
+// (IPv6: /56), and most clusters give each node a /24 (/64).
 const (
 	widest4, narrowest4 = 16, 24
 	widest6, narrowest6 = 56, 64
 )
 
-// Used are the addresses that the pods of a cluster certainly use now.
+// Used holds the ranges that a cluster's pods currently use.
 type Used struct {
 	Ranges []netip.Prefix
 	Source Source
 	seen   []netip.Addr
 }
 
-// Used concludes which addresses the pods use now.
+// Used returns the node CIDRs if they contain all pod IPs, and otherwise ranges around the pod IPs.
 func (p Pods) Used() Used {
 	out := Used{seen: p.Seen}
 	switch {
@@ -59,8 +58,8 @@ func (p Pods) Used() Used {
 	return out
 }
 
-// Ranges returns few ranges that contain the pods of now and, most likely, those of later: a node that is added gets the next
-// addresses. They keep clear of others, which are the addresses of something else.
+// Ranges returns a few ranges that cover the current pods and probably future ones, assuming that new nodes get adjacent ranges. It
+// avoids widening them into others.
 func (p Pods) Ranges(others []netip.Prefix) ([]netip.Prefix, Source) {
 	used := p.Used()
 	if len(p.Named) > 0 && contain(p.Named, p.Seen) && !overlapAny(p.Named, others) {
@@ -77,7 +76,7 @@ func (p Pods) Ranges(others []netip.Prefix) ([]netip.Prefix, Source) {
 			}
 		}
 		if overlapAny([]netip.Prefix{wide}, others) {
-			out = append(out, group...) // theirs and those of others take turns
+			out = append(out, group...) // the ranges are interleaved with others
 			continue
 		}
 		out = append(out, wide)
@@ -85,12 +84,12 @@ func (p Pods) Ranges(others []netip.Prefix) ([]netip.Prefix, Source) {
 	return Merge(out), used.Source
 }
 
-// Merge returns the fewest ranges with the same addresses, sorted.
+// Merge returns the fewest sorted ranges that cover the same addresses.
 func Merge(ranges []netip.Prefix) []netip.Prefix {
 	var out []netip.Prefix
 	for _, r := range sorted(ranges) {
 		if n := len(out); n > 0 && out[n-1].Overlaps(r) {
-			continue // the wider one comes first
+			continue // the wider range sorts first
 		}
 		out = append(out, r)
 		for len(out) > 1 {
@@ -108,11 +107,11 @@ func Merge(ranges []netip.Prefix) []netip.Prefix {
 	return out
 }
 
-// Overlap returns the first addresses that are in ranges of both lists.
+// Overlap returns the first range that both lists cover.
 func Overlap(a, b []netip.Prefix) (netip.Prefix, bool) {
 	for _, r := range a {
 		if i := slices.IndexFunc(b, r.Overlaps); i >= 0 && b[i].Bits() > r.Bits() {
-			return b[i], true // one of two ranges that overlap contains the other
+			return b[i], true // of two overlapping prefixes, one contains the other
 		} else if i >= 0 {
 			return r, true
 		}
@@ -120,9 +119,8 @@ func Overlap(a, b []netip.Prefix) (netip.Prefix, bool) {
 	return netip.Prefix{}, false
 }
 
-// Share tells which addresses the pods of two clusters have in common. It is sure if pods of both have one address, or if those that
-// run have addresses of their nodes' ranges in both. Else nothing shows that these ranges are used, or the ranges were concluded from
-// the pods that run, and two clusters of one network may have them in turn.
+// Share returns a range that the pods of two clusters share. The overlap is certain if both have the same pod IP, or both run pods in
+// their node CIDRs. Otherwise the ranges may be unused, or interleaved in one network.
 func Share(a, b Used) (shared netip.Prefix, sure, found bool) {
 	if shared, found = Overlap(a.Ranges, b.Ranges); !found {
 		return shared, false, false
@@ -164,7 +162,7 @@ func hosts(all []netip.Addr) []netip.Prefix {
 	return out
 }
 
-// grouped sorts ranges, and puts together those that may be parts of one.
+// grouped sorts ranges and groups those within the same widest prefix.
 func grouped(ranges []netip.Prefix) [][]netip.Prefix {
 	var out [][]netip.Prefix
 	for _, r := range sorted(ranges) {
@@ -180,7 +178,7 @@ func grouped(ranges []netip.Prefix) [][]netip.Prefix {
 	return out
 }
 
-// cover returns the smallest range with all of a sorted group in it, and at least as wide as narrowest.
+// cover returns the smallest prefix that contains a sorted group and is at least as wide as narrowest.
 func cover(group []netip.Prefix, narrowest int) netip.Prefix {
 	bits := min(narrowest, group[0].Bits())
 	for _, r := range group {

@@ -5,27 +5,27 @@ import (
 	"slices"
 )
 
-// Services is what a cluster shows of its Services' addresses.
+// Services holds what was observed about a cluster's Service addresses.
 type Services struct {
-	// Ranges has the ranges of the cluster, first that of the IP family which a Service gets if it asks for none.
+	// Ranges lists the Service CIDRs, with the primary IP family first.
 	Ranges []netip.Prefix
-	// Assumed: the real ranges may be larger, since they were concluded from the Services that there are (Around).
+	// Assumed is set if Ranges comes from InferServiceCIDR, so the real ranges may be larger.
 	Assumed bool
-	// Taken says which Service has an address, as namespace/name.
+	// Taken maps each allocated ClusterIP to its Service, as namespace/name.
 	Taken map[netip.Addr]string
-	// NotListed: the Services may not be listed, so Taken is not complete.
+	// NotListed is set if listing Services was forbidden, so Taken is incomplete.
 	NotListed bool
 }
 
-// An API server gives Services addresses from the upper part of a range while there are some, and leaves the lower part to those
-// who choose one: min(max(16, size/16), 256) addresses (KEP-3070, "Reserve Service IP Ranges For Dynamic and Static IP Allocation").
+// The API server allocates from the upper part of a range first, leaving min(max(16, size/16), 256) addresses for static assignment
+// (KEP-3070, "Reserve Service IP Ranges For Dynamic and Static IP Allocation").
 const leastKept, partKept, mostKept = 16, 16, 256
 
-// The last parts of addresses that are chosen first: 10.96.0.53 and fd00:96::53 are easy to recognise, since DNS has port 53.
+// 10.96.0.53 and fd00:96::53 are easy to recognise as DNS servers.
 const favourite4, favourite6 = 53, 0x53
 
-// Free returns an address in the lower part of a range that no Service has. If the Service that is named has one there, it is
-// that: asked again later, the answer is the same. .1 is the API server's, and .10 the cluster DNS's.
+// Free returns an unallocated address in the static band of a range. If the named Service already has an address in the range, it returns
+// that, so the result is stable. It skips .1 (API server) and .10 (cluster DNS).
 func (s Services) Free(within netip.Prefix, service string) (netip.Addr, bool) {
 	for addr, holder := range s.Taken {
 		if holder == service && within.Contains(addr) {
@@ -52,16 +52,15 @@ func (s Services) Free(within netip.Prefix, service string) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// kept returns how many addresses of a range are for those who choose one.
 func kept(within netip.Prefix) int {
 	free := within.Addr().BitLen() - within.Bits()
-	if free >= 12 { // 4096 addresses and more
+	if free >= 12 { // at least 4096 addresses
 		return mostKept
 	}
 	return max(leastKept, 1<<free/partKept)
 }
 
-// plus returns the address of a range with a number, counted from its beginning. The number is below 256.
+// plus requires n < 256.
 func plus(within netip.Prefix, n int) netip.Addr {
 	bytes := within.Masked().Addr().AsSlice()
 	bytes[len(bytes)-1] += byte(n)
@@ -69,8 +68,8 @@ func plus(within netip.Prefix, n int) netip.Addr {
 	return addr
 }
 
-// Around returns the smallest range that a cluster can have whose API server has this address as a Service: that is always the first one
-// of the range, no cluster with a DNS has a smaller one than 16 addresses, and all other Services of the family are in it too.
+// Around returns the smallest possible Service CIDR. The API server's ClusterIP is its first address, it has at least 16 addresses, and
+// it contains all ClusterIPs of that family.
 func Around(apiServer netip.Addr, taken map[netip.Addr]string) netip.Prefix {
 	out := netip.PrefixFrom(apiServer, apiServer.BitLen()-4).Masked()
 	for addr := range taken {

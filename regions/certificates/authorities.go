@@ -11,26 +11,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// An authority is replaced in three moves. Each is made in all clusters before the next one begins, and each adds one to the
-// generation:
+// A CA rotation has three phases. Each completes in all clusters before the next starts, and increments the generation:
 //
-//  1. All who trust the present authority trust the next one too. Now clients can be given certificates of the next one.
-//  2. The replicas get certificates of the next one.
-//  3. Only the next one is trusted. From now on it is the present one.
+// 1. Replicas trust both the current and the next CA. Clients can now get certificates from the next CA.
+// 2. Replicas get certificates from the next CA.
+// 3. Only the next CA is trusted, and it becomes the current CA.
 const (
 	MoveTrustBoth = 1
 	MoveIssue     = 2
 	moves         = 3
 )
 
-// Move returns the last move that a generation has seen; 0: no authority is being replaced.
+// Move returns a generation's rotation phase, or 0 if no rotation is in progress.
 func Move(generation int) int { return generation % moves }
 
-// TrustChanges returns how often the authorities that the replicas trust have changed up to a generation.
+// TrustChanges returns how often the trust bundle has changed up to a generation.
 func TrustChanges(generation int) int { return generation/moves*2 + min(Move(generation), 1) }
 
-// Generations returns the lowest and the highest generation of the clusters that have certificates. Certificates that
-// others issued before do not count.
+// Generations returns the lowest and highest generation among the clusters with certificates issued by quorate.
 func Generations(states []regions.ClusterState) (lowest, highest int) {
 	first := true
 	for _, s := range states {
@@ -46,16 +44,15 @@ func Generations(states []regions.ClusterState) (lowest, highest int) {
 	return lowest, highest
 }
 
-// Authorities are a deployment's certificate authority and, while it is being replaced, the next one. The zero value has none.
+// Authorities holds a deployment's CA and, during a rotation, the next CA. The zero value has neither.
 type Authorities struct {
-	Since   int // the generation since which Present is the authority
+	Since   int // the generation in which Present became the CA
 	Present *CA
 	Next    *CA
 }
 
-// From returns the generation in which certificates are issued when this one is asked for. It may be too early, for
-// instance after everything that clusters say about their certificates was lost. An authority whose key is lost issues
-// none, so the next one has to be trusted by then.
+// From returns the requested generation, or the earliest one that can issue certificates if that is later, for example after the
+// clusters' recorded state was lost. If the current key is lost, the next CA must already be trusted.
 func (a Authorities) From(generation int) int {
 	if a.Present.Lost() {
 		return max(generation, a.Since+MoveTrustBoth)
@@ -63,7 +60,7 @@ func (a Authorities) From(generation int) int {
 	return max(generation, a.Since)
 }
 
-// At returns the authorities of a generation. make makes the next one when it is first needed.
+// At returns the CAs of a generation. It calls createCA when the next CA is first needed.
 func (a Authorities) At(generation int, make func() (*CA, error)) (Authorities, error) {
 	if generation >= a.Since+moves && a.Next != nil {
 		a = Authorities{Since: a.Since + moves, Present: a.Next}
@@ -79,8 +76,8 @@ func (a Authorities) At(generation int, make func() (*CA, error)) (Authorities, 
 	return a, err
 }
 
-// Issuer returns the authority that signs the replicas' certificates of a generation: already the next one, if the present
-// one has ended or its key is lost.
+// Issuer returns the CA that signs replica certificates in a generation. The next CA takes over early if the current one has expired or
+// its key is lost.
 func (a Authorities) Issuer(generation int, now time.Time) *CA {
 	if generation-a.Since == MoveIssue || a.Next != nil && generation > a.Since && !a.Present.signs(now) {
 		return a.Next
@@ -88,7 +85,7 @@ func (a Authorities) Issuer(generation int, now time.Time) *CA {
 	return a.Present
 }
 
-// Trusted returns the authorities that the replicas of a generation trust, as PEM.
+// Trusted returns the CAs that replicas trust in a generation, as PEM.
 func (a Authorities) Trusted(generation int) []byte {
 	if generation == a.Since {
 		return a.Present.Certificate()
@@ -96,8 +93,7 @@ func (a Authorities) Trusted(generation int) []byte {
 	return append(a.Next.Certificate(), a.Present.Certificate()...)
 }
 
-// ForClients returns who signs a client's certificate while this is the lowest generation of all clusters, and the
-// authorities by which the client recognises the replicas.
+// ForClients returns the CA that signs client certificates and the clients' trust bundle, given the lowest generation of all clusters.
 func (a Authorities) ForClients(lowest int) (issuer *CA, trusted []byte) {
 	if a.Next == nil {
 		return a.Present, Encode(a.Present.chain)
@@ -109,9 +105,8 @@ func (a Authorities) ForClients(lowest int) (issuer *CA, trusted []byte) {
 	return issuer, Encode(slices.Concat(a.Next.chain, a.Present.chain))
 }
 
-// Newest returns the furthest state that any of the copies has reached; the others have the same authorities, a step
-// behind. If ok is false, two copies have nothing to do with each other: they are at one and other. Copies without an
-// authority do not count.
+// Newest returns the most advanced copy, ignoring empty ones. The others must be equal to it or one step behind; otherwise ok is false,
+// and one and other index two unrelated copies.
 func Newest(copies []Authorities) (newest Authorities, one, other int, ok bool) {
 	for i, c := range copies {
 		if c.Present != nil && (newest.Present == nil || c.Since > newest.Since || c.Since == newest.Since && newest.Next == nil) {
@@ -126,12 +121,12 @@ func Newest(copies []Authorities) (newest Authorities, one, other int, ok bool) 
 	return newest, 0, 0, true
 }
 
-// Same tells whether two copies are the same in every part.
+// Same reports whether two copies have the same generation and CAs.
 func (a Authorities) Same(other Authorities) bool {
 	return a.Since == other.Since && a.Present.Equal(other.Present) && (a.Next == nil && other.Next == nil || a.Next.Equal(other.Next))
 }
 
-// continues tells whether an earlier copy can have become this one.
+// continues reports whether a equals before or follows from it in a rotation.
 func (a Authorities) continues(before Authorities) bool {
 	if a.Since == before.Since {
 		return a.Present.Equal(before.Present) && (before.Next == nil || before.Next.Equal(a.Next))
@@ -139,21 +134,21 @@ func (a Authorities) continues(before Authorities) bool {
 	return before.Next != nil && before.Next.Equal(a.Present)
 }
 
-// Ended tells whether an authority may no longer sign, since its certificate has ended.
+// Ended reports whether the CA certificate has expired.
 func (a *CA) Ended(now time.Time) bool { return now.After(a.chain[0].NotAfter) }
 
-// Equal tells whether two are the same authority, with the same key.
+// Equal reports whether both CAs are non-nil and have the same certificate chain.
 func (a *CA) Equal(other *CA) bool {
 	return a != nil && other != nil && bytes.Equal(Encode(a.chain), Encode(other.chain))
 }
 
-// The keys of the Secret that keeps authorities. The first two are those of any Secret of type kubernetes.io/tls.
+// Keys of the CA Secret. The current CA uses those of a kubernetes.io/tls Secret.
 const (
 	presentFile, nextFile = "tls", "next"
 	sinceKey              = "generation"
 )
 
-// Secret returns the content of the Secret that keeps the authorities, keys included.
+// Secret returns the data of the CA Secret, including private keys.
 func (a Authorities) Secret() (map[string][]byte, error) {
 	out := map[string][]byte{}
 	for file, ca := range map[string]*CA{presentFile: a.Present, nextFile: a.Next} {
@@ -172,7 +167,7 @@ func (a Authorities) Secret() (map[string][]byte, error) {
 	return out, nil
 }
 
-// ReadAuthorities reads what Secret returned, or what people made with `kubectl create secret tls`. No content means no authority.
+// ReadAuthorities parses the output of SecretData, or a Secret from `kubectl create secret tls`. Empty data means no CA.
 func ReadAuthorities(secret map[string][]byte) (Authorities, error) {
 	var a Authorities
 	if len(secret) == 0 {

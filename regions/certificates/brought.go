@@ -11,9 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Offered returns what others than quorate, which are people or cert-manager, issued for the replicas of a cluster; nil if
-// nobody looked. all are the states of all clusters. cert-manager has an issuer in each cluster, and their authorities may
-// differ, so all of them are trusted everywhere.
+// Offered returns the certificates that the user or cert-manager issued for a cluster, or nil if they were not read. all holds the states
+// of all clusters. cert-manager's issuers can have a different CA in each cluster, so every cluster trusts all of them.
 func Offered(t *regions.Topology, cluster string, all []regions.ClusterState) *regions.CertificatesState {
 	own := broughtIn(all, cluster)
 	if own == nil || !t.AsksCertManager() {
@@ -22,8 +21,7 @@ func Offered(t *regions.Topology, cluster string, all []regions.ClusterState) *r
 	return &regions.CertificatesState{Trusted: trusts(t, cluster, all), Chains: own.Chains}
 }
 
-// trusts returns the authorities that the replicas of a cluster are to trust, as PEM: those of the issuers of all clusters,
-// and those that the topology adds.
+// trusts returns the CAs of all clusters' issuers and of spec.tls.alsoTrust, as PEM.
 func trusts(t *regions.Topology, cluster string, all []regions.ClusterState) string {
 	bundle := []string{t.Spec.TLS.AlsoTrust}
 	for _, c := range t.OrderedClusters() {
@@ -37,14 +35,14 @@ func trusts(t *regions.Topology, cluster string, all []regions.ClusterState) str
 	return Bundle(bundle...)
 }
 
-// GenerationOffered returns the generation of a cluster's certificates once its replicas have what others issued. It is a
-// higher one if they will trust other authorities than now.
+// GenerationOffered returns a cluster's generation once its replicas use the externally issued certificates. It increases if the trust
+// bundle changes.
 func GenerationOffered(t *regions.Topology, cluster string, all []regions.ClusterState) int {
 	offered := Offered(t, cluster, all)
 	for _, s := range all {
 		if told := s.Certificates; s.Cluster == cluster && told != nil {
 			if offered != nil && told.Trusted != "" && told.Trusted != offered.Trusted {
-				return told.Generation + moves // as if an authority was replaced: that restarts the replicas that need it
+				return told.Generation + moves // like a full CA rotation, which restarts replicas where needed
 			}
 			return told.Generation
 		}
@@ -52,14 +50,14 @@ func GenerationOffered(t *regions.Topology, cluster string, all []regions.Cluste
 	return 0
 }
 
-// Bundle returns the certificates of several PEM texts, each once.
+// Bundle concatenates PEM certificates without duplicates.
 func Bundle(texts ...string) string {
 	var out strings.Builder
 	seen := map[string]bool{}
 	for _, text := range texts {
 		parsed, err := Parse([]byte(text))
 		if err != nil {
-			continue // the topology's was checked; what cert-manager wrote is then missed by those who should trust it
+			continue // the topology's PEM was validated; an invalid CA from cert-manager fails later as untrusted
 		}
 		for i, c := range parsed {
 			if !seen[string(c.Raw)] {
@@ -71,7 +69,7 @@ func Bundle(texts ...string) string {
 	return out.String()
 }
 
-// broughtIn returns what a cluster's Secrets contain that others issued; nil if nobody looked.
+// broughtIn returns the externally issued content of a cluster's Secrets, or nil if it was not read.
 func broughtIn(all []regions.ClusterState, cluster string) *regions.CertificatesState {
 	for _, s := range all {
 		if s.Cluster == cluster && s.Certificates != nil {
@@ -81,7 +79,7 @@ func broughtIn(all []regions.ClusterState, cluster string) *regions.Certificates
 	return nil
 }
 
-// Awaited returns the files that others have not issued for a cluster yet.
+// Awaited returns the certificate files that the external issuer has not yet issued for a cluster.
 func Awaited(t *regions.Topology, cluster string, all []regions.ClusterState) []string {
 	var out []string
 	for _, f := range issued(t) {
@@ -97,25 +95,26 @@ func issued(t *regions.Topology) []profiles.Certificate {
 	return facts.Certificates.Issued
 }
 
-// Changed tells whether others issued something for a cluster that its replicas are not known to use, or would not get when they start.
+// Changed reports whether a cluster's replicas are not known to use the externally issued certificates and CAs, or would not get them on
+// start.
 func Changed(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	return TrustChanged(t, cluster, all) || IssuedAnew(t, cluster, all)
 }
 
-// TrustChanged tells whether the replicas of a cluster are to trust other authorities than they are known to trust.
+// TrustChanged reports whether a cluster's desired trust bundle differs from the recorded one.
 func TrustChanged(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	told, offered := toldIn(all, cluster), Offered(t, cluster, all)
 	return offered != nil && (told.Trusted != offered.Trusted || told.Gone && t.AsksCertManager())
 }
 
-// IssuedAnew tells whether others issued other certificates for a cluster than its replicas are known to have.
+// IssuedAnew reports whether a cluster's externally issued certificates differ from the recorded ones.
 func IssuedAnew(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	told, offered := toldIn(all, cluster), Offered(t, cluster, all)
 	return offered != nil && (!maps.Equal(told.Chains, offered.Chains) || regions.HandsOn(t) && told.Unmounted != "")
 }
 
-// OfOthers returns the certificates that others have to issue for a cluster. It is up to the issuer which names are in
-// them, as long as those that are dialled are among them.
+// OfOthers returns the certificates that an external issuer must provide for each cluster. The issuer chooses the DNS names, but they
+// must cover those that peers and clients connect to.
 func OfOthers(t *regions.Topology) []Wanted {
 	var out []Wanted
 	for _, f := range issued(t) {
@@ -131,8 +130,8 @@ func OfOthers(t *regions.Topology) []Wanted {
 	return out
 }
 
-// Unfit says what is wrong with the certificates that others issued for a cluster, one sentence each: files that are
-// missing, names of its replicas that are not in them, and clusters whose replicas would not accept them.
+// Unfit returns one sentence for each problem with a cluster's externally issued certificates: missing files, missing DNS names, and
+// clusters that would not trust them.
 func Unfit(t *regions.Topology, cluster string, all []regions.ClusterState, names []string, now time.Time) []string {
 	c, found := t.ClusterByName(cluster)
 	own := Offered(t, cluster, all)
@@ -165,9 +164,8 @@ func Unfit(t *regions.Topology, cluster string, all []regions.ClusterState, name
 	return out
 }
 
-// refusedBetween says between which clusters' replicas a certificate would be refused, both with what was brought there and
-// with what they use until they have that. cert-manager's issuers may renew their authorities by themselves, which no plan
-// can prevent.
+// refusedBetween reports the clusters that would reject a certificate, with either their new or their current files. The current files
+// are not checked with cert-manager, whose issuers can renew their CAs at any time.
 func refusedBetween(
 	t *regions.Topology, cluster string, own regions.CertificatesState, want Wanted, all []regions.ClusterState, now time.Time,
 ) []string {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// offered returns the states of all clusters, each with certificates of its own authority that others issued.
+// offered issues each cluster's certificates from its CA in cas.
 func offered(t *testing.T, d *regions.Topology, cas map[string]*certificates.CA) []regions.ClusterState {
 	t.Helper()
 	var out []regions.ClusterState
@@ -30,7 +30,6 @@ func offered(t *testing.T, d *regions.Topology, cas map[string]*certificates.CA)
 	return out
 }
 
-// TestNewAuthorityOfOthers: until the last cluster has new certificates, both authorities are needed everywhere.
 func TestNewAuthorityOfOthers(t *testing.T) {
 	t.Parallel()
 	d, _ := deployment(t, "cockroachdb")
@@ -104,7 +103,7 @@ func indented(lines []string) string {
 	return out.String()
 }
 
-// TestOneIssuerInEachCluster: the authorities of all clusters are trusted in all of them, and so is one that is to follow.
+// The CA in spec.tls.alsoTrust is trusted too.
 func TestOneIssuerInEachCluster(t *testing.T) {
 	t.Parallel()
 	d, _ := deployment(t, "etcd")

@@ -17,33 +17,32 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// How long certificates are valid. Nothing of quorate runs in the clusters, so a replica's must outlast a year in which
-// nobody applies anything.
+// Certificate lifetimes. quorate runs no controller, so a replica's certificate must outlast a year without an apply.
 const (
 	CALifetime = 10 * 365 * 24 * time.Hour
 	Lifetime   = 2 * 365 * 24 * time.Hour
-	// clocksApart is how far behind a cluster's clock may be.
+	// clocksApart backdates NotBefore for clusters whose clocks are behind.
 	clocksApart = time.Hour
 )
 
 // CA issues the certificates of a deployment.
 type CA struct {
-	// chain is its own certificate, then those of its issuers; people who brought it may have left out the root. If the key
-	// is lost, it is everything that the replicas trust.
+	// chain is the CA certificate followed by its issuers; a user-provided chain may omit the root. If the key is lost, it is the
+	// replicas' whole trust bundle.
 	chain []*x509.Certificate
-	key   crypto.Signer // nil: it is lost
+	key   crypto.Signer // nil if lost
 }
 
-// Pair is a certificate with its private key, as PEM. fmt prints only the certificate.
+// Pair is a PEM certificate and its private key. fmt does not print the key.
 type Pair struct {
 	Certificate []byte
 	key         *[]byte
 }
 
-// Key returns the private key, which belongs in the Secret or the client's file alone.
+// Key returns the private key. Write it only to a Secret or a client's key file.
 func (p Pair) Key() []byte { return *p.key }
 
-// NewCA makes the authority of a deployment.
+// NewCA generates a self-signed CA for a deployment.
 func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
@@ -62,11 +61,10 @@ func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	return &CA{[]*x509.Certificate{certificate}, key}, err
 }
 
-// shortened keeps a common name within its 64 characters (RFC 5280, appendix A.1).
+// shortened keeps a common name within 64 characters (RFC 5280, appendix A.1).
 func shortened(name string) string { return name[:min(len(name), 40)] }
 
-// ReadCA reads what Pair returned, or an authority that people brought: its certificate, perhaps followed by those of its
-// issuers, and its key.
+// ReadCA parses a PEM CA certificate, optionally followed by its issuers, and its private key.
 func ReadCA(certificate, key []byte) (*CA, error) {
 	chain, err := Parse(certificate)
 	if err != nil {
@@ -93,7 +91,7 @@ func ReadCA(certificate, key []byte) (*CA, error) {
 	return &CA{chain, signer}, nil
 }
 
-// Pair returns the authority itself, to be kept.
+// Pair returns the CA's chain and key for storage.
 func (a *CA) Pair() (Pair, error) {
 	if a.Lost() {
 		return Pair{Encode(a.chain), &[]byte{}}, nil
@@ -101,7 +99,7 @@ func (a *CA) Pair() (Pair, error) {
 	return pair(a.chain, a.key)
 }
 
-// Certificate is what those who trust the authority need, as PEM.
+// Certificate returns the PEM to add to a trust bundle.
 func (a *CA) Certificate() []byte {
 	if a.Lost() {
 		return Encode(a.chain)
@@ -109,12 +107,11 @@ func (a *CA) Certificate() []byte {
 	return Encode(a.chain[:1])
 }
 
-// parseKey reads a private key in any of the forms that tools write: PKCS #8, PKCS #1 and SEC 1. Its errors have no cause,
-// which could quote the key.
+// parseKey accepts PKCS #8, PKCS #1 and SEC 1. Its errors wrap no cause, which could quote the key.
 func parseKey(data []byte) (any, error) {
 	block, rest := pem.Decode(regions.InUTF8(data))
 	for block != nil && !strings.HasSuffix(block.Type, "PRIVATE KEY") {
-		block, rest = pem.Decode(rest) // openssl writes the parameters of a curve before its key
+		block, rest = pem.Decode(rest) // openssl writes EC parameters before the key
 	}
 	if block == nil {
 		return nil, errors.New("the private key is not PEM-encoded")
@@ -133,7 +130,7 @@ func parseKey(data []byte) (any, error) {
 		"#8, PKCS #1 or EC format")
 }
 
-// Issue makes a certificate with a key of its own.
+// Issue generates a key and signs a certificate for it.
 func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
@@ -186,14 +183,14 @@ func pair(chain []*x509.Certificate, key crypto.Signer) (Pair, error) {
 	return Pair{Encode(chain), &encoded}, nil
 }
 
-// Encode writes certificates as PEM.
+// Encode encodes certificates as PEM.
 func Encode(chain []*x509.Certificate) []byte {
 	var out bytes.Buffer
 	for _, c := range chain {
-		_ = pem.Encode(&out, &pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}) // a buffer takes everything
+		_ = pem.Encode(&out, &pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}) // writing to a buffer never fails
 	}
 	return out.Bytes()
 }
 
-// Parse reads the certificates of a PEM file, as regions.ParseCertificates does.
+// Parse parses PEM certificates with [regions.ParseCertificates].
 func Parse(data []byte) ([]*x509.Certificate, error) { return regions.ParseCertificates(data) }

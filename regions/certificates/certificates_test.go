@@ -61,7 +61,7 @@ func newCA(t *testing.T) *certificates.CA {
 	return ca
 }
 
-// Every name under which a replica is dialled, now or after a scale-out, is in its certificate: x509 is the judge.
+// This includes the names of replicas added by a later scale-up.
 func TestEveryPlannedNameIsProven(t *testing.T) {
 	t.Parallel()
 	for _, profile := range []string{"cockroachdb", "etcd"} {
@@ -101,7 +101,6 @@ func TestEveryPlannedNameIsProven(t *testing.T) {
 	}
 }
 
-// What is wrong with a certificate is said in the words of those who have to mend it.
 func TestProblems(t *testing.T) {
 	t.Parallel()
 	ca, other := newCA(t), newCA(t)
@@ -152,7 +151,6 @@ func TestProblems(t *testing.T) {
 	golden.Assert(t, said.String(), "held.golden")
 }
 
-// A certificate authority stays the same when it is kept and read, and nothing that is printed of it shows its key.
 func TestKeepingTheCA(t *testing.T) {
 	t.Parallel()
 	ca := newCA(t)

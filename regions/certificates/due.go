@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DueIn says why a cluster's certificates have to be issued anew; empty: they do not, or quorate does not issue them.
+// DueIn returns why a cluster's certificates must be reissued, or "" if they are fine or quorate does not issue them.
 func DueIn(t *regions.Topology, cluster string, state *regions.CertificatesState, now time.Time) string {
 	c, found := t.ClusterByName(cluster)
 	facts, _ := profiles.Of(t.Spec.Profile)
@@ -28,7 +28,7 @@ func DueIn(t *regions.Topology, cluster string, state *regions.CertificatesState
 	return ""
 }
 
-// IssuedBefore tells whether some of the certificates were issued before a time.
+// IssuedBefore reports whether any of the certificates was issued before a time.
 func IssuedBefore(state regions.CertificatesState, at time.Time) bool {
 	for _, chain := range state.Chains {
 		if parsed, err := Parse([]byte(chain)); err == nil && len(parsed) > 0 &&
@@ -39,7 +39,7 @@ func IssuedBefore(state regions.CertificatesState, at time.Time) bool {
 	return false
 }
 
-// AuthorityEnds returns when the first authority ends that issued some of the certificates; zero if none is known.
+// AuthorityEnds returns when the first issuing CA expires, or the zero time if none is known.
 func AuthorityEnds(states []regions.ClusterState) time.Time {
 	var first time.Time
 	for _, s := range states {

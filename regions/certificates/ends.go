@@ -9,17 +9,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// End is when a certificate is no longer accepted: it ends itself, or an authority does from which it descends.
+// End is when a certificate or a CA in its chain expires.
 type End struct {
-	Cluster   string // whose certificate it is
+	Cluster   string
 	At        time.Time
-	Authority string // the name of the authority that ends then; empty: the certificate does
+	Authority string // subject of the expiring CA; empty if the certificate itself expires
 }
 
-// Ends returns when a certificate is no longer accepted by those who trust what the cluster trusts; zero if it cannot be read.
+// Ends returns when a certificate stops being valid against the trust bundle, or the zero time if it cannot be parsed.
 func (h Held) Ends(file string) time.Time { return h.end(file).At }
 
-// end judges the whole chain: TLS refuses a certificate whose authority has ended, however long it is valid itself.
+// end considers the whole chain, because TLS rejects a certificate whose CA has expired.
 func (h Held) end(file string) End {
 	chain := readable(h.Chains[file])
 	if len(chain) == 0 {
@@ -28,10 +28,10 @@ func (h Held) end(file string) End {
 	if last := until(chain[0], chain[1:], readable(h.Trusted)); !last.At.IsZero() {
 		return last
 	}
-	return End{At: chain[0].NotAfter} // it is not known whom the replicas trust, or they refuse it today
+	return End{At: chain[0].NotAfter} // the trust bundle is unknown, or already rejects the certificate
 }
 
-// until returns how long a certificate leads to a trusted one, by the way that lasts longest; zero: no way does.
+// until returns the expiry of the longest-lived path to a trusted certificate, or the zero value if there is none.
 func until(c *x509.Certificate, between, trusted []*x509.Certificate) End {
 	own := End{At: c.NotAfter}
 	if c.IsCA {
@@ -54,7 +54,7 @@ func until(c *x509.Certificate, between, trusted []*x509.Certificate) End {
 	return last
 }
 
-// FirstEnd returns the end of the certificate that is the first to be no longer accepted; the zero value if there is none.
+// FirstEnd returns the first expiry in any cluster, or the zero value if there are no certificates.
 func FirstEnd(states []regions.ClusterState) End {
 	var first End
 	for _, s := range states {
@@ -72,7 +72,7 @@ func FirstEnd(states []regions.ClusterState) End {
 	return first
 }
 
-// Soonest returns when the first certificate ends, and in which cluster; no cluster if there is no certificate.
+// Soonest returns the cluster and time of EarliestExpiry.
 func Soonest(states []regions.ClusterState) (cluster string, ends time.Time) {
 	first := FirstEnd(states)
 	return first.Cluster, first.At

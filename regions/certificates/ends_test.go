@@ -15,13 +15,13 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// issuer is an authority that bounds nothing, as cert-manager's are.
+// issuer is a CA that, like cert-manager's, can issue certificates that outlive it.
 type issuer struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
 
-// issues makes a certificate that is valid for so many days; without a user it is an authority. If by is nil, it signs itself.
+// issues issues a certificate that is valid for the given days. It is a CA if user is empty, and self-signed if by is nil.
 func (by *issuer) issues(t *testing.T, user string, days int) issuer {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -52,7 +52,6 @@ func encoded(of ...issuer) string {
 	return out
 }
 
-// TestEndOfAChain: a certificate ends when its authority does, unless another way leads to a trusted one.
 func TestEndOfAChain(t *testing.T) {
 	t.Parallel()
 	short, long := (*issuer)(nil).issues(t, "", 90), (*issuer)(nil).issues(t, "", 3650)

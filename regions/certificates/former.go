@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Former returns an authority whose key is lost for good: it can sign nothing, and stays trusted until everybody has
-// certificates of the next one. trusted are the certificates of all authorities that the replicas trust, as PEM.
+// Former returns a CA whose key is permanently lost, from the replicas' PEM trust bundle. It cannot sign, and stays trusted until all
+// certificates are reissued by the next CA.
 func Former(trusted string) (*CA, error) {
 	chain, err := Parse([]byte(trusted))
 	if err == nil && len(chain) == 0 {
@@ -20,20 +20,17 @@ func Former(trusted string) (*CA, error) {
 	return &CA{chain: chain}, nil
 }
 
-// AfterLoss returns the generation in which the replicas trust the next authority beside those whose keys are lost. last is
-// the last generation before that.
+// AfterLoss returns the first generation after last in which replicas trust both the lost CAs and the next one.
 func AfterLoss(last int) int { return (last+moves-1)/moves*moves + MoveTrustBoth }
 
-// Lost tells whether there is no key.
+// Lost reports whether the CA has no private key.
 func (a *CA) Lost() bool { return a != nil && a.key == nil }
 
-// signs tells whether an authority can issue certificates.
 func (a *CA) signs(now time.Time) bool { return !a.Lost() && !a.Ended(now) }
 
-// Carried returns a cluster's present certificates, if it can keep them while their authority, whose key is lost, is
-// replaced: so everybody trusts the next authority before a replica shows a certificate of it. The next authority's
-// certificate is added to what the replicas show, which proves that they have read whom to trust now. If ok is false, the
-// present ones cannot be used, and the next authority has to issue others.
+// Carried returns a cluster's current certificates for the first phase of replacing a CA whose key is lost, so that all replicas trust
+// the next CA before any presents a certificate from it. The next CA is appended to each chain; serving it proves that a replica has
+// loaded the new trust bundle. If ok is false, the next CA must issue new certificates.
 func (a Authorities) Carried(
 	generation int, present map[string]string, wanted []Wanted, now time.Time,
 ) (chains map[string]string, ok bool) {
@@ -53,8 +50,7 @@ func (a Authorities) Carried(
 	return files.Chains, true
 }
 
-// carried tells whether a cluster only keeps a certificate until its authority is replaced: then the certificate of another
-// authority follows it.
+// carried reports whether a chain ends with an unrelated trusted CA, as CarryOverChains leaves it.
 func (h Held) carried(file string) bool {
 	chain, trusted := readable(h.Chains[file]), readable(h.Trusted)
 	return len(chain) > 1 && len(issuers(chain[0], chain[len(chain)-1:])) == 0 && contains(trusted, chain[len(chain)-1])

@@ -10,13 +10,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// LeastHandedOn is how long certificates have to be valid if somebody has to hand them on: the next ones come when a third
-// of that is left.
+// LeastHandedOn is the minimum lifetime of certificates that quorate must distribute. They are renewed when a third of it remains.
 const LeastHandedOn = 90 * 24 * time.Hour
 
-// inUse returns the authorities of the certificates that the replicas of all clusters show, one text for each cluster: they
-// stay trusted until the last replica shows a newer certificate. If nobody has seen what the replicas show, it returns all
-// that they trust.
+// inUse returns, for each cluster, the PEM of the CAs that issued its replicas' current certificates. These stay trusted until every
+// replica has a newer certificate. If the served certificates are unverified, it returns the whole trust bundle.
 func inUse(t *regions.Topology, all []regions.ClusterState) []string {
 	var out []string
 	for _, c := range t.OrderedClusters() {
@@ -34,7 +32,6 @@ func inUse(t *regions.Topology, all []regions.ClusterState) []string {
 	return out
 }
 
-// issuedSome tells whether an authority issued some of these certificates.
 func issuedSome(ca *x509.Certificate, chains map[string]string) bool {
 	for _, chain := range chains {
 		if slices.ContainsFunc(readable(chain), func(c *x509.Certificate) bool { return namesIssuer(c, ca) }) {
@@ -44,22 +41,20 @@ func issuedSome(ca *x509.Certificate, chains map[string]string) bool {
 	return false
 }
 
-// ToTrust returns what a cluster has once its replicas are to trust every authority that they need to, with the
-// certificates that they have now.
+// ToTrust returns a cluster's state with the desired trust bundle and its current certificates.
 func ToTrust(t *regions.Topology, cluster string, all []regions.ClusterState) regions.CertificatesState {
 	return regions.CertificatesState{
 		Trusted: Offered(t, cluster, all).Trusted, Chains: toldIn(all, cluster).Chains, Generation: GenerationOffered(t, cluster, all),
 	}
 }
 
-// ToHandOn returns what a cluster has once its replicas are to use what was issued for them, and trust the same authorities as now.
+// ToHandOn returns a cluster's state with the newly issued certificates and its current trust bundle.
 func ToHandOn(t *regions.Topology, cluster string, all []regions.ClusterState) regions.CertificatesState {
 	told := toldIn(all, cluster)
 	return regions.CertificatesState{Trusted: told.Trusted, Chains: Offered(t, cluster, all).Chains, Generation: told.Generation}
 }
 
-// Forgets tells whether the replicas of a cluster are to trust fewer authorities once those of all clusters have what was
-// issued for them.
+// Forgets reports whether a cluster's trust bundle shrinks once all clusters use their newly issued certificates.
 func Forgets(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	now := Offered(t, cluster, all)
 	later := slices.Clone(all)
@@ -72,8 +67,7 @@ func Forgets(t *regions.Topology, cluster string, all []regions.ClusterState) bo
 	return now != nil && Offered(t, cluster, later).Trusted != now.Trusted
 }
 
-// namesIssuer tells whether a certificate names an authority as its issuer (RFC 5280, section 4.2.1.1). Among trusted
-// authorities that is enough.
+// namesIssuer compares the issuer name and key identifier (RFC 5280, section 4.2.1.1), which is sufficient among trusted CAs.
 func namesIssuer(c, ca *x509.Certificate) bool {
 	if len(c.AuthorityKeyId) == 0 || len(ca.SubjectKeyId) == 0 {
 		return c.CheckSignatureFrom(ca) == nil
@@ -81,8 +75,8 @@ func namesIssuer(c, ca *x509.Certificate) bool {
 	return bytes.Equal(c.RawIssuer, ca.RawSubject) && bytes.Equal(c.AuthorityKeyId, ca.SubjectKeyId)
 }
 
-// keeping returns which authorities replicas are to trust from now on. Replicas that learn this only when they start go on
-// trusting a former authority until the next one comes: to drop it would restart them.
+// keeping returns the trust bundle to use. Replicas that load it only at start keep an obsolete CA until a new one is added, because
+// dropping it would restart them.
 func keeping(t *regions.Topology, told *regions.CertificatesState, wanted string) string {
 	if told != nil && TrustedAtStart(t) && covers(told.Trusted, wanted) {
 		return told.Trusted
@@ -90,26 +84,25 @@ func keeping(t *regions.Topology, told *regions.CertificatesState, wanted string
 	return wanted
 }
 
-// TrustsEnough tells whether the replicas of a cluster were told to trust every authority that they need to. A former
-// authority beside those does no harm: others may have seen since that nobody uses it any more.
+// TrustsEnough reports whether a cluster's recorded trust bundle has every required CA. Extra CAs are allowed, because they may only just
+// have become obsolete.
 func TrustsEnough(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	told, offered := toldIn(all, cluster), Offered(t, cluster, all)
 	return told != nil && offered != nil && !told.Gone && covers(told.Trusted, offered.Trusted)
 }
 
-// TrustedAtStart tells whether the replicas learn only when they start whom to trust.
+// TrustedAtStart reports whether replicas need a restart to load a new trust bundle.
 func TrustedAtStart(t *regions.Topology) bool {
 	facts, _ := profiles.Of(t.Spec.Profile)
 	return facts.Certificates.TrustedAtStart
 }
 
-// covers tells whether one text has all the certificates of another.
 func covers(whole, part string) bool {
 	all := readable(whole)
 	return !slices.ContainsFunc(readable(part), func(c *x509.Certificate) bool { return !contains(all, c) })
 }
 
-// toldIn returns the certificates that the replicas of a cluster were given, and the authorities that they trust; nil if nobody looked.
+// toldIn returns the certificates and trust bundle that a cluster's replicas were given, or nil if they were not read.
 func toldIn(all []regions.ClusterState, cluster string) *regions.CertificatesState {
 	for _, s := range all {
 		if s.Cluster == cluster {
@@ -119,8 +112,8 @@ func toldIn(all []regions.ClusterState, cluster string) *regions.CertificatesSta
 	return nil
 }
 
-// Lasts returns when the certificates that were issued for a cluster are no longer accepted, and since when the youngest of
-// them is valid. Before there are any, the ones that its replicas have show what to expect.
+// Lasts returns the first expiry and the latest NotBefore of a cluster's externally issued certificates. Until there are any, it uses the
+// replicas' current ones.
 func Lasts(t *regions.Topology, cluster string, all []regions.ClusterState) (first End, begins time.Time) {
 	told := Offered(t, cluster, all)
 	if told == nil || len(told.Chains) == 0 {
@@ -137,7 +130,7 @@ func Lasts(t *regions.Topology, cluster string, all []regions.ClusterState) (fir
 	return FirstEnd([]regions.ClusterState{{Cluster: cluster, Certificates: told}}), begins
 }
 
-// FilledByOthers returns the names of all Secrets that cert-manager may have filled for a deployment, in each cluster.
+// FilledByOthers returns the Secrets that cert-manager may have written for a deployment in each cluster.
 func FilledByOthers(t *regions.Topology) []string {
 	var out []string
 	for _, f := range issued(t) {
@@ -148,7 +141,7 @@ func FilledByOthers(t *regions.Topology) []string {
 	return out
 }
 
-// Waiting returns since when a newer certificate has been waiting to be handed on to the replicas of a cluster; zero: none is.
+// Waiting returns since when a renewed certificate has been waiting for distribution, or the zero time.
 func Waiting(t *regions.Topology, state regions.ClusterState) time.Time {
 	if !regions.HandsOn(t) {
 		return time.Time{}
@@ -156,7 +149,7 @@ func Waiting(t *regions.Topology, state regions.ClusterState) time.Time {
 	return Newer(state.Certificates)
 }
 
-// Newer returns since when cert-manager has had a certificate that is newer than the one on record for the replicas; zero: it has none.
+// Newer returns since when cert-manager has had a newer certificate than the recorded one, or the zero time.
 func Newer(told *regions.CertificatesState) time.Time {
 	if told == nil {
 		return time.Time{}

@@ -11,13 +11,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Held is what a cluster has: the authorities that its replicas trust, and the chain of each certificate, as PEM.
+// Held holds a cluster's trust bundle and certificate chains, as PEM.
 type Held struct {
 	Trusted string
-	Chains  map[string]string // by File of Wanted
+	Chains  map[string]string // by Requirement.File
 }
 
-// Due says why a certificate has to be issued anew; empty: it does not.
+// Due returns why a certificate must be reissued, or "".
 func (h Held) Due(want Wanted, now time.Time) string {
 	leaf, why := h.check(want, now)
 	if strings.HasPrefix(why, IncompleteChain) {
@@ -27,14 +27,14 @@ func (h Held) Due(want Wanted, now time.Time) string {
 		return why
 	}
 	left := leaf.NotAfter.Sub(now)
-	// a new one would end no later
+	// Renewal does not help if the CA expires at the same time.
 	if left < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.authorityEnds(leaf)) && !h.carried(want.File) {
 		return "expires on " + day(leaf.NotAfter)
 	}
 	return ""
 }
 
-// authorityEnds returns when the authority that issued a certificate ends; zero if the replicas do not trust it.
+// authorityEnds returns when a certificate's issuer expires, or the zero time if it is not trusted.
 func (h Held) authorityEnds(leaf *x509.Certificate) time.Time {
 	trusted, err := Parse([]byte(h.Trusted))
 	if err != nil {
@@ -48,7 +48,7 @@ func (h Held) authorityEnds(leaf *x509.Certificate) time.Time {
 	return time.Time{}
 }
 
-// Problem says why a certificate cannot be used at a time, for the names that are dialled; empty: it can.
+// Problem returns why a certificate is not valid at a time for the given host names, or "".
 func (h Held) Problem(want Wanted, names []string, now time.Time) string {
 	leaf, why := h.check(want, now)
 	if why != "" {
@@ -66,7 +66,7 @@ func (h Held) Problem(want Wanted, names []string, now time.Time) string {
 	return ""
 }
 
-// check returns a certificate and why it would be refused, apart from the names that are dialled.
+// check returns the leaf certificate and why it does not meet the requirement, or "".
 func (h Held) check(want Wanted, now time.Time) (*x509.Certificate, string) {
 	chain, err := Parse([]byte(h.Chains[want.File]))
 	if err != nil {
@@ -101,7 +101,7 @@ func (h Held) check(want Wanted, now time.Time) (*x509.Certificate, string) {
 	return leaf, ""
 }
 
-// verify returns why a chain would be refused for a use.
+// verify returns why a chain is not valid for a usage, or "".
 func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) string {
 	options := x509.VerifyOptions{
 		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
@@ -130,7 +130,7 @@ func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time
 	return "fails verification: " + err.Error()
 }
 
-// IncompleteChain begins the problem of a certificate whose issuer is neither in its chain nor trusted.
+// IncompleteChain is the prefix of the problem reported if a certificate's issuer is neither in its chain nor trusted.
 const IncompleteChain = "has no chain to a trusted CA"
 
 const untrustedIssuer = "was issued by a CA that the replicas do not trust"
@@ -145,7 +145,7 @@ func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
 		"certificate to the certificate file. If the issuer is a root CA, add it to the trusted CAs"
 }
 
-// outOfTime says which certificate of a leaf's chain is not valid now.
+// outOfTime describes a certificate in the leaf's chain that is expired or not yet valid.
 func outOfTime(c, leaf *x509.Certificate, now time.Time) string {
 	switch {
 	case now.Before(c.NotBefore):
@@ -158,7 +158,6 @@ func outOfTime(c, leaf *x509.Certificate, now time.Time) string {
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
-// listed names the first few.
 func listed(names []string) string {
 	const shown = 3
 	if len(names) <= shown {

@@ -1,5 +1,5 @@
-// Package certificates says which certificates the replicas of a deployment need, judges those that are there, and issues
-// new ones. It reads and writes nothing: what a cluster has comes in, and what it should have goes out.
+// Package certificates determines which certificates replicas need, validates existing ones, issues new ones and models CA rotation. It
+// does no I/O. Start with RequiredForCluster, CA.Issue and ca_rotation.go.
 package certificates
 
 import (
@@ -11,18 +11,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Wanted is one certificate that a cluster should have.
+// Wanted describes a certificate that a cluster needs.
 type Wanted struct {
-	File         string // without its extension: its chain is File.crt, its key File.key
-	User         string // the common name, by which the database knows who connects
+	File         string // base name of File.crt and File.key
+	User         string // the common name, which the database uses as the user name
 	Organization string
-	Names        []string // DNS names, wildcards among them
+	Names        []string // DNS names, including wildcards
 	Addresses    []net.IP
-	Server       bool // it proves a server to its clients
-	Client       bool // it proves a client to a server
+	Server       bool // needs the server authentication usage
+	Client       bool // needs the client authentication usage
 }
 
-// For returns the certificates that the replicas of a cluster need.
+// For returns the certificates that a cluster's replicas need.
 func For(t *regions.Topology, c regions.Cluster, facts profiles.Certificates) []Wanted {
 	out := make([]Wanted, len(facts.Issued))
 	for i, f := range facts.Issued {
@@ -40,9 +40,8 @@ func For(t *regions.Topology, c regions.Cluster, facts profiles.Certificates) []
 	return out
 }
 
-// Names returns the names under which the replicas of a cluster are reached: in the zone, where a wildcard stands for
-// replicas still to come and for seed names that may move here; as Services of the cluster; and from inside the pod.
-// Addresses of pods change, and are never among them.
+// Names returns the names for a cluster's server certificates: localhost, the Service names, and wildcards in the DNS zone that cover
+// future replicas and seeds. Pod IPs change, so they are never included.
 func Names(t *regions.Topology, c regions.Cluster) []string {
 	out := []string{"localhost", "*." + zone(t), "*." + c.Name + "." + zone(t)}
 	for _, service := range []string{t.Metadata.Name, t.Metadata.Name + "-public"} {
@@ -50,14 +49,14 @@ func Names(t *regions.Topology, c regions.Cluster) []string {
 	}
 	for _, service := range t.Spec.TLS.Services {
 		for _, name := range Service(service, c) {
-			out = append(out, name, "*."+name) // clients of a headless one may name a pod
+			out = append(out, name, "*."+name) // clients of a headless Service may address a pod
 		}
 	}
-	// The governing Service gives each pod a name of its own in the cluster.
+	// The governing Service gives each pod its own cluster-local name.
 	return append(out, "*."+t.Metadata.Name+"."+c.Namespace+".svc."+c.DNSDomain())
 }
 
-// Service returns the names of a Service within its cluster, in every form to which clients shorten them.
+// Service returns a Service's short and fully qualified cluster-local names.
 func Service(name string, c regions.Cluster) []string {
 	return []string{name, name + "." + c.Namespace, name + "." + c.Namespace + ".svc", name + "." + c.Namespace + ".svc." + c.DNSDomain()}
 }

@@ -9,31 +9,30 @@ import (
 	"strings"
 )
 
-// Witness is what one replica, or the record of a cluster, says about the authorities that the replicas trust.
+// Witness is the trust bundle reported by one replica or by a cluster's state ConfigMap.
 type Witness struct {
 	Cluster string
-	Replica string // its pod; empty: this is what the cluster has on record
-	Trusted string // the certificates of the authorities that it trusts, as PEM; empty: it does not say
-	Shown   string // the certificate that the replica shows, as PEM; empty: it showed none
-	Silent  string // why it says nothing; empty: it says something
+	Replica string // pod name; empty for the state ConfigMap
+	Trusted string // PEM trust bundle; empty if not reported
+	Shown   string // PEM certificate that the replica serves, if any
+	Silent  string // why the replica reported nothing
 }
 
-// Trust is which authorities the replicas of a deployment trust, as most of its clusters say.
+// Trust is the trust bundle according to a majority of clusters.
 type Trust struct {
-	Trusted string // the certificates of the authorities, as PEM; empty: no authority is trusted by most
-	// Told is what each cluster says, a clause each, for people.
+	Trusted string // PEM; empty if no CA has a majority
+	// Told has one human-readable clause for each cluster's report.
 	Told []string
 }
 
-// Includes tells whether one of these certificates, as PEM, is of an authority that the replicas trust.
+// Includes reports whether any of the PEM certificates is a trusted CA.
 func (t Trust) Includes(authorities string) bool {
 	trusted, given := readable(t.Trusted), readable(authorities)
 	return slices.ContainsFunc(given, func(c *x509.Certificate) bool { return contains(trusted, c) })
 }
 
-// Agreed returns which authorities the replicas trust. A cluster has one voice: that of most of its replicas that answer
-// or, if none does, that of its record. An authority counts if more than half of the clusters that have replicas name it,
-// so that one cluster alone says nothing for the others.
+// Agreed returns the CAs that a majority of the clusters with replicas trust, so that one cluster cannot decide for the others. Each
+// cluster has one vote: the majority of its responding replicas or, if none responds, its state ConfigMap.
 func Agreed(witnesses []Witness) Trust {
 	var known []*x509.Certificate
 	var clusters, withReplicas []string
@@ -60,7 +59,7 @@ func Agreed(witnesses []Witness) Trust {
 	return out
 }
 
-// voice returns which authorities the replicas of one cluster trust, and says how that is known.
+// voice returns the CAs that one cluster's replicas trust, and the evidence.
 func voice(cluster string, of []Witness, known []*x509.Certificate) (trusted []*x509.Certificate, told string) {
 	var recorded []*x509.Certificate
 	var answers [][]*x509.Certificate
@@ -92,9 +91,8 @@ func voice(cluster string, of []Witness, known []*x509.Certificate) (trusted []*
 	return nil, cluster + " did not report its trusted CAs"
 }
 
-// trusts returns the authorities that a replica trusts. The certificate that it shows proves who issued it. Files that do
-// not name that issuer have changed since the replica read them, and then, as when the replica may not be asked for them,
-// what is on record counts if the issuer is in it.
+// trusts returns a replica's reported bundle if it contains the issuer of the served certificate. Otherwise the files were unreadable or
+// have changed since the replica loaded them, so it falls back to the recorded bundle, and then to the issuer alone.
 func (w Witness) trusts(recorded, known []*x509.Certificate) []*x509.Certificate {
 	shown := readable(w.Shown)
 	for _, candidates := range [][]*x509.Certificate{readable(w.Trusted), recorded} {
@@ -110,7 +108,6 @@ func (w Witness) trusts(recorded, known []*x509.Certificate) []*x509.Certificate
 	return issuers(shown[0], known)
 }
 
-// issuers returns those of some authorities that signed a certificate.
 func issuers(leaf *x509.Certificate, among []*x509.Certificate) []*x509.Certificate {
 	return slices.DeleteFunc(slices.Clone(among), func(ca *x509.Certificate) bool { return leaf.CheckSignatureFrom(ca) != nil })
 }
@@ -139,7 +136,7 @@ func contains(list []*x509.Certificate, c *x509.Certificate) bool {
 	return slices.ContainsFunc(list, func(other *x509.Certificate) bool { return bytes.Equal(other.Raw, c.Raw) })
 }
 
-// readable returns the certificates of a text, or none if it is damaged: a witness that cannot be understood says nothing.
+// readable treats invalid PEM as containing no certificates.
 func readable(text string) []*x509.Certificate {
 	certificates, err := Parse([]byte(text))
 	if err != nil {
@@ -148,7 +145,7 @@ func readable(text string) []*x509.Certificate {
 	return certificates
 }
 
-// Fingerprint tells one certificate from another: the beginning of what `openssl x509 -fingerprint -sha256` prints.
+// Fingerprint returns the first 8 bytes of `openssl x509 -fingerprint -sha256`.
 func Fingerprint(c *x509.Certificate) string {
 	const shown = 8
 	sum := sha256.Sum256(c.Raw)

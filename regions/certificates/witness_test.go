@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestWitnesses: each cluster has one voice, its replicas come before its record, and an authority counts if most clusters name it.
+// Each cluster has one vote, and its replicas take precedence over its state ConfigMap.
 func TestWitnesses(t *testing.T) {
 	t.Parallel()
 	authority := func() *CA {
@@ -70,7 +70,6 @@ func TestWitnesses(t *testing.T) {
 	}
 }
 
-// TestLostKey: an authority without its key is kept beside the next one, and signs nothing.
 func TestLostKey(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

@@ -12,11 +12,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// classes chooses the StorageClasses of a proposal.
 type classes struct{ *builder }
 
-// differentClasses tells whether each cluster names a StorageClass of its own: they have none in common, or the best common one is slow
-// in a cluster that has a faster one.
+// differentClasses reports whether the clusters have no common StorageClass, or the best common one is slow in a cluster that has a
+// faster one.
 func (b classes) differentClasses() bool {
 	if b.choices.Profile == "generic" || b.choices.Class != "" {
 		return false
@@ -32,7 +31,6 @@ func (b classes) differentClasses() bool {
 	})
 }
 
-// differentWhy says why each cluster names its own class.
 func (b classes) differentWhy() string {
 	if b.bestCommonClass() == "" {
 		return "The clusters have no StorageClass in common, so each cluster sets its own below."
@@ -40,7 +38,7 @@ func (b classes) differentWhy() string {
 	return "The StorageClasses common to all clusters are slow in some of them, so each cluster sets its own below."
 }
 
-// ranked returns the StorageClasses of a cluster, the best first: fast ones, then its default, then those that wait for the pod's node.
+// ranked sorts a cluster's StorageClasses, best first: fast, then default, then WaitForFirstConsumer.
 func (b classes) ranked(f Found) []Class {
 	rank := func(c Class) int {
 		n := 2
@@ -60,7 +58,7 @@ func (b classes) ranked(f Found) []Class {
 	})
 }
 
-// size returns the size of a replica's volume in bytes, and 0 for one that is not valid.
+// size returns 0 if the size is invalid.
 func (b classes) size() int64 {
 	size, err := resource.ParseQuantity(b.choices.Size)
 	if err != nil {
@@ -74,7 +72,7 @@ func (b classes) slow(c Class) bool {
 	return why != ""
 }
 
-// faster says why a class is slow, and what to make instead; empty for all others.
+// faster explains why a class is slow and what to create instead, or returns "".
 func (b classes) faster(c Class) string {
 	why, faster := regions.SlowDisk(c.Disk, b.size())
 	if why == "" {
@@ -84,8 +82,7 @@ func (b classes) faster(c Class) string {
 		"before the first apply, because existing volumes keep their StorageClass.", c.Name, why, faster)
 }
 
-// ownClass is the StorageClass of one cluster, and why: its default unless that is slow, else one that waits for the pod's node; empty
-// where it has none.
+// ownClass returns a cluster's best StorageClass, or "" if it has none, and the explanation.
 func (b classes) ownClass(f Found) (name string, why []string) {
 	ranked := b.ranked(f)
 	if len(ranked) == 0 {
@@ -111,7 +108,7 @@ func (b classes) ownClass(f Found) (name string, why []string) {
 	return best.Name, []string{text + ".", b.faster(best)}
 }
 
-// class chooses a StorageClass that every cluster has, and says why.
+// class returns a StorageClass that every cluster has, and the explanation.
 func (b classes) class() (name string, why []string) {
 	if chosen := b.choices.Class; chosen != "" {
 		return chosen, b.chosenClass(chosen)
@@ -149,7 +146,6 @@ func (b classes) class() (name string, why []string) {
 	return name, append(why, sentence(b.slowIn(name)))
 }
 
-// chosenClass says what is to be known of the class that was given.
 func (b classes) chosenClass(name string) []string {
 	var why []string
 	for _, f := range b.found {
@@ -160,7 +156,7 @@ func (b classes) chosenClass(name string) []string {
 	return append(why, "The StorageClass that you specified.", sentence(b.slowIn(name)))
 }
 
-// passedOver says why a common class that is the default somewhere was not chosen; empty where that needs no reason.
+// passedOver explains why a cluster's slow default class was not chosen, or returns "".
 func (b classes) passedOver(chosen string) string {
 	for _, f := range b.found {
 		for _, c := range f.facts.Classes {
@@ -173,7 +169,7 @@ func (b classes) passedOver(chosen string) string {
 	return ""
 }
 
-// slowChoices says which StorageClasses of the file are slow, and what to make instead.
+// slowChoices returns a hint for each chosen StorageClass that is slow.
 func (b classes) slowChoices() []string {
 	if b.choices.Profile == "generic" {
 		return nil
@@ -196,7 +192,7 @@ func (b classes) slowChoices() []string {
 	return out
 }
 
-// slowIn says in which cluster a class is slow, and what to make there instead; empty if it is in none.
+// slowIn returns the hint for the first cluster in which a class is slow, or "".
 func (b classes) slowIn(name string) string {
 	for _, f := range b.found {
 		if c, has := classOf(f, name); has && b.slow(c) {
@@ -206,13 +202,12 @@ func (b classes) slowIn(name string) string {
 	return ""
 }
 
-// sentence begins a text with a capital letter.
 func sentence(text string) string {
 	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
 }
 
-// bestCommonClass is the best class that every cluster has: slow in the fewest clusters, then the default in the most, then one that
-// waits for the pod's node. It is empty if there is none.
+// bestCommonClass prefers the class that is slow in the fewest clusters, then the default in the most, then WaitForFirstConsumer in the
+// most. It returns "" if no class is common.
 func (b classes) bestCommonClass() string {
 	common, _ := b.commonClasses()
 	if len(common) == 0 {
@@ -240,7 +235,7 @@ func (b classes) bestCommonClass() string {
 	})
 }
 
-// commonClasses are the classes that every cluster has which could be looked at, and a text of all.
+// commonClasses returns the classes that every readable cluster has, and a description of all classes.
 func (b classes) commonClasses() (common []string, all string) {
 	holders, asked := map[string]int{}, 0
 	var texts []string
@@ -265,7 +260,6 @@ func (b classes) commonClasses() (common []string, all string) {
 	return common, cmp.Or(strings.Join(texts, "; "), "unknown (no cluster could be checked)")
 }
 
-// classesKnown tells whether the cluster's StorageClasses are known.
 func (b classes) classesKnown(f Found) bool {
 	return !slices.Contains(f.facts.NotLooked, StorageClasses)
 }

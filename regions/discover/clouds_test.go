@@ -27,7 +27,7 @@ func pods(texts ...string) []netip.Addr {
 	return out
 }
 
-// services are those of a cluster with nothing but the API server's own one and a DNS.
+// services has only the API server and cluster DNS Services.
 func services(ranges []netip.Prefix, dns string) *addresses.Services {
 	return &addresses.Services{Ranges: ranges, Taken: map[netip.Addr]string{
 		ranges[0].Addr().Next(): "default/kubernetes", netip.MustParseAddr(dns): "kube-system/kube-dns",
@@ -44,9 +44,8 @@ func class(name, provisioner string, parameters map[string]string, change ...fun
 
 func usual(c *Class) { c.Default = true }
 
-// gke: each node has a /24 of the range that kube-proxy is started with (kubernetes, cluster/gce/manifests/kube-proxy.manifest; Google,
-// "IP address ranges for VPC-native clusters"), and the older default class makes magnetic disks (gcp-compute-persistent-disk-csi-driver,
-// README.md).
+// gke gives each node a /24 of kube-proxy's range (kubernetes, cluster/gce/manifests/kube-proxy.manifest; Google, "IP address ranges for
+// VPC-native clusters"). The older default class uses HDDs (gcp-compute-persistent-disk-csi-driver, README.md).
 func gke(f *Facts) {
 	f.Pods = addresses.Pods{
 		Nodes: ranges("10.4.0.0/24", "10.4.1.0/24", "10.4.2.0/24"), Named: ranges("10.4.0.0/14"), Seen: pods("10.4.0.5", "10.4.2.7"),
@@ -59,16 +58,16 @@ func gke(f *Facts) {
 	}
 }
 
-// eks: the pods have addresses of the VPC's subnets, which no node names (amazon-vpc-cni-k8s, README.md). eksctl makes a VPC 192.168.0.0/16
-// with subnets of /19; Services are in 10.100.0.0/16 or 172.20.0.0/16 (API_KubernetesNetworkConfigRequest).
+// eks gives pods VPC subnet addresses, without node CIDRs (amazon-vpc-cni-k8s, README.md). eksctl creates VPC 192.168.0.0/16 with /19
+// subnets; Services use 10.100.0.0/16 or 172.20.0.0/16 (API_KubernetesNetworkConfigRequest).
 func eks(f *Facts) {
 	f.Pods = addresses.Pods{Seen: pods("192.168.5.20", "192.168.44.7", "192.168.90.3")}
 	f.Services = services(ranges("10.100.0.0/16"), "10.100.0.10")
 	f.Classes = []Class{class("gp2", "kubernetes.io/aws-ebs", map[string]string{"type": "gp2", "fsType": "ext4"}, usual)}
 }
 
-// aks: Azure CNI Overlay with two families, in which the IPv6 addresses of pods and Services are close together (azure-aks-docs,
-// azure-cni-overlay.md), and the default class makes standard SSDs (create-volume-azure-disk).
+// aks uses dual-stack Azure CNI Overlay, with adjacent IPv6 pod and Service ranges (azure-aks-docs, azure-cni-overlay.md). The default
+// class uses standard SSDs (create-volume-azure-disk).
 func aks(f *Facts) {
 	f.Pods = addresses.Pods{Seen: pods("10.244.0.12", "10.244.2.31", "fd12:3456:789a::1f", "fd12:3456:789a::2c")}
 	f.Services = services(ranges("10.0.0.0/16", "fd12:3456:789a:1::/108"), "10.0.0.10")
@@ -79,7 +78,7 @@ func aks(f *Facts) {
 	}
 }
 
-// kubeadm with Calico: the nodes have ranges, and the pods have addresses of Calico's own pool.
+// kubeadm uses Calico, which allocates from its own pool and ignores the node CIDRs.
 func kubeadm(f *Facts) {
 	f.Version = "v1.31.4"
 	f.Pods = addresses.Pods{
@@ -89,7 +88,7 @@ func kubeadm(f *Facts) {
 	f.Classes = nil
 }
 
-// k3s: flannel gives each node a /24 of 10.42.0.0/16, and nothing names that (k3s-io/docs, basic-network-options.md).
+// k3s uses flannel, which gives each node a /24 of 10.42.0.0/16; the cluster CIDR is not visible (k3s-io/docs, basic-network-options.md).
 func k3s(f *Facts) {
 	f.Pods = addresses.Pods{Nodes: ranges("10.42.0.0/24", "10.42.1.0/24"), Seen: pods("10.42.0.2", "10.42.1.9")}
 	f.Services = services(ranges("10.43.0.0/16"), "10.43.0.10")
@@ -98,7 +97,7 @@ func k3s(f *Facts) {
 
 func registry(c *Choices) { c.Registry, c.Release = "registry.example.com/team", "v1.0.0" }
 
-// TestClouds: with a registry the file has all that a name server in every cluster needs, whichever way a cluster shows it.
+// With a registry, the file has everything that the in-cluster DNS servers need.
 func TestClouds(t *testing.T) {
 	silent := func(f *Facts) {
 		f.Pods, f.Services, f.NotLooked, f.Nodes = addresses.Pods{}, nil, []string{Nodes}, nil
@@ -107,7 +106,7 @@ func TestClouds(t *testing.T) {
 	for name, test := range map[string]struct {
 		choices Choices
 		facts   []Facts
-		wrong   []string // the codes of what is wrong with the file
+		wrong   []string
 	}{
 		"clouds": {bank(registry), []Facts{
 			cluster("gke", "us-central1", gke), cluster("eks", "us-east-1", eks), cluster("aks", "westeurope", aks),

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cluster is what a cluster of three zones with one node each was seen to be.
+// cluster describes a cluster with one node in each of three zones.
 func cluster(context, region string, change ...func(*Facts)) Facts {
 	f := Facts{
 		Context: context, Version: "v1.37.2", UID: "uid-of-" + context,
@@ -37,7 +37,7 @@ func bank(change ...func(*Choices)) Choices {
 	return c
 }
 
-// TestProposals holds whole files; each is read again, and its problems are part of the golden.
+// Each golden file also has the proposal's validation problems.
 func TestProposals(t *testing.T) {
 	three := []Facts{cluster("use1", "us-east1"), cluster("usw1", "us-west1"), cluster("euw1", "europe-west1")}
 	older := func(f *Facts) { f.Version = "v1.34.1" }
@@ -122,7 +122,7 @@ func TestProposals(t *testing.T) {
 	}
 }
 
-// TestLocality: the way is one that validation takes, and where it is not the first choice the file says why.
+// The chosen mode is valid, and the file explains any fallback.
 func TestLocality(t *testing.T) {
 	older := func(f *Facts) { f.Version = "v1.34.1" }
 	unlabelled := func(f *Facts) { f.Nodes[1].Zone = "" }
@@ -168,7 +168,6 @@ func TestLocality(t *testing.T) {
 	golden.Assert(t, said.String(), "why-locality.golden")
 }
 
-// commentOver is the comment right above a line of a file.
 func commentOver(text, line string) string {
 	before, _, _ := strings.Cut(text, line)
 	comment := ""
@@ -182,7 +181,7 @@ func commentOver(text, line string) string {
 	return comment
 }
 
-// U+2028 is a line break to YAML's reader and none to its writer.
+// The YAML parser treats U+2028 as a line break, but the encoder does not.
 func TestScalarIsOneLine(t *testing.T) {
 	for _, text := range []string{"\u2028", "a\u0085b", "a\nb", "\x00", "\ufeff", "plain", "a: b", "#", "~", "3"} {
 		p := Propose(bank(), []Facts{cluster(text, "r1")}, nil)
@@ -211,7 +210,6 @@ func TestClusterName(t *testing.T) {
 	}
 }
 
-// TestNamesAreValidAndUnique: whatever contexts are called, no name of the proposal is what is wrong with it.
 func TestNamesAreValidAndUnique(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		contexts := rapid.SliceOfNDistinct(rapid.StringN(1, 60, -1), 1, 6, rapid.ID).Draw(t, "contexts")
@@ -222,7 +220,7 @@ func TestNamesAreValidAndUnique(t *testing.T) {
 				silent = append(silent, Silent{context, rapid.String().Draw(t, "reason")})
 				continue
 			}
-			// The region is one of the topology's own, so that it meets the names of clusters.
+			// A region can be named like a context, to provoke collisions with cluster names.
 			facts = append(facts, cluster(context, rapid.SampledFrom([]string{"r1", "us-east1", "Ns", contexts[0]}).Draw(t, "region"),
 				func(f *Facts) {
 					f.UID = string(rune('a' + i))

@@ -1,8 +1,7 @@
-// Package discover proposes a first topology from what clusters were seen to be: which regions and zones they
-// have, which storage classes, which Kubernetes. Every choice is explained in a comment of
-// the file, and whatever was left out is there too, with the reason.
+// Package discover generates an initial topology for `quorate init` from facts about the clusters: regions, zones, StorageClasses and
+// versions. Comments in the generated file explain every choice and omission.
 //
-// The package is pure: it asks no cluster. The same facts and choices always give the same file.
+// Start with Propose. The package is pure and deterministic.
 package discover
 
 import (
@@ -10,80 +9,78 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// Facts are what one kubeconfig context's cluster was seen to be.
+// Facts describes the cluster of one kubeconfig context.
 type Facts struct {
 	Context string
-	// Version is the API server's, such as v1.37.2.
+	// Version is the API server version, such as v1.37.2.
 	Version string
-	// UID is that of namespace kube-system: the cluster's identity.
+	// UID is the UID of namespace kube-system, which identifies the cluster.
 	UID     string
-	Sandbox bool // the cluster carries the sandbox's mark
+	Sandbox bool // the cluster is marked as a sandbox
 	Nodes   []Node
 	Classes []Class
 	Pods    addresses.Pods
-	// Services is what is known of its Services' addresses; nil: they were not looked at, or could not be.
+	// Services is nil if the Service addresses were not read.
 	Services *addresses.Services
-	// NotLooked is what could not be looked at, for want of rights: Nodes, StorageClasses.
+	// NotLooked lists the resources that RBAC did not allow reading: Nodes, StorageClasses.
 	NotLooked []string
 }
 
-// What may stand in Facts.NotLooked.
+// The values of Facts.NotLooked.
 const (
 	Nodes          = "nodes"
 	StorageClasses = "storage classes"
 )
 
-// Node is a node that takes ordinary pods.
+// Node is a node that can run ordinary pods.
 type Node struct {
 	Name     string
 	Region   string   // label topology.kubernetes.io/region
 	Zone     string   // label topology.kubernetes.io/zone
-	PodCIDRs []string // the ranges of its pods' addresses, where the cluster gives them out
-	MilliCPU int64    // allocatable, in thousandths of a core; 0: not known
-	Memory   int64    // allocatable, in bytes; 0: not known
+	PodCIDRs []string // spec.podCIDRs, if set
+	MilliCPU int64    // allocatable millicores; 0 if unknown
+	Memory   int64    // allocatable bytes; 0 if unknown
 }
 
 // Class is a StorageClass.
 type Class struct {
 	Name    string
 	Default bool
-	// Immediate classes make a volume before its pod has a node, in a zone of their own choice.
+	// Immediate is set for volumeBindingMode Immediate, which picks a volume's zone before the pod is scheduled.
 	Immediate bool
-	Disk      string // what regions.DiskOf says
+	Disk      string // the result of [regions.DiskOf]
 }
 
-// Silent is a context whose cluster did not answer, with a reason in a few words that
-// does not change from one try to the next.
+// Silent is a context whose cluster could not be read. Reason is short and stable across retries.
 type Silent struct {
 	Context string
 	Reason  string
 }
 
-// Choices are what no cluster can tell.
+// Choices holds the user's input, which cannot be discovered.
 type Choices struct {
-	Name      string // of the deployment
-	Namespace string // empty: the deployment's name
+	Name      string // deployment name
+	Namespace string // defaults to Name
 	Profile   string
-	Base      string // profile generic alone
+	Base      string // only for the generic profile
 	Image     string
 	Zone      string // the DNS zone
-	// Authorities are name servers (host:port) that serve the zone already.
+	// Authorities lists the DNS servers (host:port) that already serve the zone.
 	Authorities []string
-	// Registry is where the clusters get the images of the name server from, such as registry.example.com/team. If it is named, a
-	// name server runs in every cluster.
+	// Registry hosts the DNS server images, such as registry.example.com/team. If it is set, a DNS server runs in every cluster.
 	Registry string
-	// Release is the version of quorate, which is that of its image.
+	// Release is quorate's version, used as its image tag.
 	Release string
-	// Issuer is the ClusterIssuer by which cert-manager issues the certificates of the replicas; empty: quorate does.
+	// Issuer is the cert-manager ClusterIssuer for replica certificates. If it is empty, quorate issues them.
 	Issuer   string
-	Size     string // of each replica's volume, a Kubernetes quantity
-	Class    string // the StorageClass; empty: chosen among those that every cluster has
-	Replicas int    // of each cluster
-	// Regions are the regions of contexts whose nodes do not say theirs, and overrule those that do.
+	Size     string // volume size per replica, as a Kubernetes quantity
+	Class    string // StorageClass; chosen automatically if empty
+	Replicas int    // per cluster
+	// Regions maps contexts to regions, overriding node labels.
 	Regions map[string]string
 }
 
-// Found is a cluster that is part of the proposal.
+// Found is a cluster in the proposal.
 type Found struct {
 	Context  string   `json:"context"`
 	Cluster  string   `json:"cluster"` // its name in the topology
@@ -100,19 +97,19 @@ type Found struct {
 	network network
 }
 
-// LeftOut is a context that is in the proposal as a comment alone.
+// LeftOut is a context that appears in the proposal only as a comment.
 type LeftOut struct {
 	Context string `json:"context"`
 	Reason  string `json:"reason"`
 }
 
-// Proposal is a first topology.
+// Proposal is a generated topology.
 type Proposal struct {
-	Text     []byte // the file
+	Text     []byte // the YAML file
 	Clusters []Found
 	LeftOut  []LeftOut
-	// Problems are those of the file: what is still missing, and what to know.
+	// Problems holds the file's validation errors and warnings.
 	Problems regions.Problems
-	// Ahead is what stands between the file and a first apply, in sentences.
+	// Ahead lists what the user must do before the first apply.
 	Ahead []string
 }

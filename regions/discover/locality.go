@@ -11,18 +11,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The ways of locality.zone.
+// The values of locality.zone.
 const (
 	byPodLabel = "podLabel"
 	bySet      = "statefulSetPerZone"
 	byNone     = "none"
 )
 
-// locality is the way by which replicas learn their zone, and why.
+// locality is how replicas learn their availability zone.
 type locality struct{ way, why string }
 
-// chooseLocality takes the pods' label where every cluster gives it; else a StatefulSet for each zone, where all
-// zones are known and can be part of a StatefulSet's name; else nothing.
+// chooseLocality prefers the pod label if every cluster supports it, then one StatefulSet per zone if all zones are known and valid in a
+// name.
 func (b *builder) chooseLocality() {
 	old, unlabelledCluster := b.firstWithoutZoneCopy(), b.firstWithoutZones()
 	const unlabelled = "Cluster %s has nodes without the label topology.kubernetes.io/zone: label them, then set locality.zone to %s."
@@ -42,8 +42,7 @@ func (b *builder) chooseLocality() {
 	}
 }
 
-// withoutLabel is the way where some server copies no label. The names of its pods stay for ever, which
-// whoever reads the file has to know before the first apply.
+// withoutLabel handles clusters that do not copy zone labels to pods. Its explanation warns that per-zone pod names are permanent.
 func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) locality {
 	const unknowing = "the replicas do not know their availability zones. "
 	if b.choices.Profile == "generic" {
@@ -70,7 +69,7 @@ func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) loca
 	}
 }
 
-// zoneSetProblem is what validation says against a StatefulSet for each zone, empty where it says nothing.
+// zoneSetProblem returns the validation error for one StatefulSet per zone, or "".
 func (b *builder) zoneSetProblem() string {
 	before := b.locality
 	defer func() { b.locality = before }()
@@ -84,14 +83,13 @@ func (b *builder) zoneSetProblem() string {
 	return ""
 }
 
-// firstWithoutZoneCopy is the first cluster whose server copies no label, or whose version is not known; nil where all do.
+// firstWithoutZoneCopy also matches a cluster whose version is unknown.
 func (b *builder) firstWithoutZoneCopy() *Found {
 	return b.first(func(f Found) bool {
 		return !semver.IsValid(f.Version) || regions.IsBeforeZoneCopy(f.Version)
 	})
 }
 
-// firstWithoutZones is the first cluster with nodes that say no zone; nil where all do.
 func (b *builder) firstWithoutZones() *Found {
 	return b.first(func(f Found) bool {
 		return slices.ContainsFunc(f.facts.Nodes, func(n Node) bool { return n.Zone == "" })

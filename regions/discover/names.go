@@ -6,13 +6,11 @@ import (
 	"strings"
 )
 
-// maxName keeps the names of replicas, which contain that of their cluster, readable and below DNS's 253.
+// maxName keeps replica DNS names readable and within 253 characters.
 const maxName = 40
 
-// clusterName makes a cluster's name of a kubeconfig context: an RFC 1123 label that is not taken. The
-// contexts that the providers' own tools write are shortened to the cluster's name and its place:
-// gke_PROJECT_LOCATION_NAME (gcloud container clusters get-credentials) and
-// arn:aws:eks:REGION:ACCOUNT:cluster/NAME (aws eks update-kubeconfig).
+// clusterName returns an unused RFC 1123 label. It shortens GKE contexts (gke_PROJECT_LOCATION_NAME) and EKS contexts
+// (arn:aws:eks:REGION:ACCOUNT:cluster/NAME) to the name and location.
 func clusterName(context string, taken []string) string {
 	name := label(short(context), "cluster")
 	candidate := name
@@ -32,8 +30,7 @@ func short(context string) string {
 	return context
 }
 
-// label makes an RFC 1123 label of a text, otherwise where nothing of it can stay. It begins in no
-// way that the DNS zone keeps for its own records.
+// label converts text to an RFC 1123 label, or returns fallback if nothing remains. It avoids the prefixes reserved in the DNS zone.
 func label(text, otherwise string) string {
 	var out strings.Builder
 	for _, r := range strings.ToLower(text) {

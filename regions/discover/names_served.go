@@ -5,16 +5,14 @@ import (
 	"strings"
 )
 
-// coreDNS is the version of the forwarder that docs/guides/dns.md names.
+// coreDNS must match docs/guides/dns.md.
 const coreDNS = "v1.15.0"
 
-// images are those of the name server inside the clusters.
 func (b *builder) images() (own, forwarder string) {
 	registry := strings.TrimRight(b.choices.Registry, "/")
 	return registry + "/quorate:" + b.choices.Release, registry + "/coredns:" + coreDNS
 }
 
-// dns writes who answers the replicas' names.
 func (b *builder) dns(w *page) {
 	c := b.choices
 	if c.Zone == "" {
@@ -44,7 +42,6 @@ func (b *builder) dns(w *page) {
 	}
 }
 
-// inCluster writes the name server inside the clusters, and how its images get where the clusters look for them.
 func (b *builder) inCluster(w *page) {
 	own, forwarder := b.images()
 	w.comment(4, "A DNS server in every cluster serves this zone. Before the first apply, push its two images: quorate and CoreDNS. "+
@@ -58,7 +55,6 @@ func (b *builder) inCluster(w *page) {
 	w.linef("            forwarderLimits: enabled")
 }
 
-// pushes are the commands that bring the images of the name server into the registry.
 func (b *builder) pushes() []string {
 	own, forwarder := b.images()
 	return []string{

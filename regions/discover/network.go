@@ -10,15 +10,13 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// network is what the clusters show of their addresses.
 type network struct {
 	pods       []netip.Prefix
 	source     addresses.Source
-	nameServer []netip.Addr // of the name server inside the cluster; one for each IP family
-	comments   []string     // above podCIDRs, and above dnsServers
+	nameServer []netip.Addr // one ClusterIP per IP family
+	comments   []string     // for podCIDRs and dnsServers, in that order
 }
 
-// collision is a pair of clusters whose pods have the same addresses.
 type collision struct {
 	a, b   string
 	shared netip.Prefix
@@ -34,7 +32,6 @@ func (c collision) String() string {
 		"different pod CIDR, which usually means recreating the cluster", c.a, c.b, c.shared)
 }
 
-// seen returns what a cluster shows of its pods' addresses.
 func (f Found) seen() addresses.Pods {
 	pods := f.facts.Pods
 	if len(pods.Nodes) == 0 {
@@ -56,7 +53,7 @@ func prefixes(f Facts) []netip.Prefix {
 	return out
 }
 
-// collide finds the clusters that no flat network can connect.
+// collide finds the pairs of clusters that cannot form a flat network.
 func (b *builder) collide() {
 	for i := range b.found {
 		b.found[i].used = b.found[i].seen().Used()
@@ -70,7 +67,7 @@ func (b *builder) collide() {
 	}
 }
 
-// addNetworks concludes what each cluster's name server needs: the addresses of the pods that it answers, and one for itself.
+// addNetworks determines each cluster's podCIDRs and dnsServers, which the in-cluster DNS server needs.
 func (b *builder) addNetworks() {
 	if !b.servesInside() {
 		return
@@ -91,7 +88,6 @@ func (b *builder) addNetworks() {
 	}
 }
 
-// podsWhy says how the ranges of the pods are known, and what to do where nothing shows them.
 func podsWhy(f Found) string {
 	switch f.network.source {
 	case addresses.Named:
@@ -111,7 +107,7 @@ func podsWhy(f Found) string {
 		"such as podCIDRs: [10.1.0.0/16]."
 }
 
-// nameServerWhy chooses the addresses of the name server, and says how they are known.
+// nameServerWhy stores the addresses in n and returns the explanation.
 func (b *builder) nameServerWhy(f Found, n *network) string {
 	const missing = "MISSING: dnsServers, the ClusterIP for the in-cluster DNS server: "
 	services := f.facts.Services
@@ -150,12 +146,11 @@ func (b *builder) nameServerWhy(f Found, n *network) string {
 		"Kubernetes allocates last.", few(ranges))
 }
 
-// hasFamily tells whether the pods have addresses of a range's IP family, or none that are known.
+// hasFamily also returns true if the pod CIDRs are unknown.
 func (b *builder) hasFamily(n network, r netip.Prefix) bool {
 	return len(n.pods) == 0 || slices.ContainsFunc(n.pods, func(p netip.Prefix) bool { return p.Addr().Is4() == r.Addr().Is4() })
 }
 
-// few lists ranges, at most four of them.
 func few(ranges []netip.Prefix) string {
 	texts := rangeTexts(ranges)
 	if len(texts) > 4 {
@@ -172,7 +167,7 @@ func rangeTexts(ranges []netip.Prefix) []string {
 	return out
 }
 
-// writeNetwork writes what a cluster's name server needs.
+// writeNetwork writes a cluster's podCIDRs and dnsServers.
 func (b *builder) writeNetwork(w *page, f Found) {
 	n := f.network
 	w.comment(10, n.comments[0])
@@ -189,7 +184,6 @@ func (b *builder) writeNetwork(w *page, f Found) {
 	}
 }
 
-// ordered puts the family first that a Service gets if it asks for none.
 func (b *builder) ordered(f Found, ranges []string) []string {
 	services := f.facts.Services
 	if services == nil || len(services.Ranges) == 0 || services.Ranges[0].Addr().Is4() {

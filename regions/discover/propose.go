@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Propose makes a first topology of what was seen. The order of the facts decides which of
-// two contexts of one cluster is kept: the first. The proposal may be invalid, where the clusters lack
-// something; Problems say what.
+// Propose generates an initial topology. Of several contexts for one cluster, it keeps the first. The result can be invalid if the
+// clusters lack something; see Proposal.Problems.
 func Propose(c Choices, facts []Facts, silent []Silent) Proposal {
 	b := &builder{choices: c}
 	for _, s := range silent {
@@ -29,7 +28,7 @@ func Propose(c Choices, facts []Facts, silent []Silent) Proposal {
 
 type builder struct {
 	choices Choices
-	found   []Found // in the order of the file
+	found   []Found // in file order
 	left    []LeftOut
 
 	collisions []collision
@@ -40,7 +39,7 @@ func (b *builder) leaveOut(context, reason string) {
 	b.left = append(b.left, LeftOut{Context: context, Reason: line(reason)})
 }
 
-// addClusters sorts out duplicates and clusters without a region, and names the rest.
+// addClusters skips duplicates and clusters without a region, and names the rest.
 func (b *builder) addClusters(facts []Facts) {
 	seen := map[string]string{} // UID → context
 	for _, f := range facts {
@@ -71,7 +70,7 @@ func (b *builder) addClusters(facts []Facts) {
 	}
 }
 
-// regionOf is the region that the nodes say, or why there is none.
+// regionOf returns the user's choice or the most common node region, or else why there is none.
 func regionOf(f Facts, chosen string) (region, reason string) {
 	if chosen != "" {
 		return chosen, ""
@@ -104,7 +103,7 @@ func zones(f Facts) []string {
 	return slices.Compact(out)
 }
 
-// order sorts clusters by region, then name; and what was left out by context.
+// order sorts clusters by region and name, and skipped contexts by name.
 func (b *builder) order() {
 	slices.SortFunc(b.found, func(x, y Found) int {
 		return cmp.Or(strings.Compare(x.Region, y.Region), strings.Compare(x.Cluster, y.Cluster))
@@ -112,7 +111,6 @@ func (b *builder) order() {
 	slices.SortFunc(b.left, func(x, y LeftOut) int { return strings.Compare(x.Context, y.Context) })
 }
 
-// addRemarks notes what a reader should know of each cluster.
 func (b *builder) addRemarks() {
 	for i := range b.found {
 		f := &b.found[i]
@@ -159,8 +157,7 @@ func nodesText(f Found) string {
 	return text + ", pod CIDRs " + strings.Join(ranges, ", ")
 }
 
-// proposal writes the file twice: once without promises, to learn which ones the layout keeps, then
-// with them.
+// proposal renders the file twice: first without survival goals, to compute which ones the layout meets.
 func (b *builder) proposal() Proposal {
 	draft, _ := regions.Parse(b.text(promise{}), "")
 	text := b.text(b.promised(draft))
@@ -168,7 +165,7 @@ func (b *builder) proposal() Proposal {
 	return Proposal{Text: text, Clusters: b.found, LeftOut: b.left, Problems: problems, Ahead: b.beforeApply()}
 }
 
-// beforeApply is what stands between the file and a first apply though the file is valid.
+// beforeApply returns the remaining tasks that validation does not report.
 func (b *builder) beforeApply() []string {
 	var out []string
 	switch {
@@ -185,17 +182,14 @@ func (b *builder) beforeApply() []string {
 	return append(out, classes{b}.slowChoices()...)
 }
 
-// servesInside tells whether a name server runs inside every cluster.
 func (b *builder) servesInside() bool {
 	return b.choices.Registry != "" && b.choices.Zone != "" && len(b.choices.Authorities) == 0
 }
 
-// sandbox tells whether nothing in any of the clusters is real.
 func (b *builder) sandbox() bool {
 	return len(b.found) > 0 && !slices.ContainsFunc(b.found, func(f Found) bool { return !f.facts.Sandbox })
 }
 
-// line keeps a text to one line of printable characters, as a comment needs it.
 func line(text string) string {
 	printable := func(r rune) rune {
 		if unicode.IsSpace(r) || !unicode.IsPrint(r) {

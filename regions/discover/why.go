@@ -10,14 +10,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// promise is what the layout keeps, and why no more.
 type promise struct {
 	failure, whileUpdating regions.Failure
 	voters                 int
 	why                    []string
 }
 
-// promised takes the promises that were computed for a draft without any.
+// promised returns the goals that Parse computed for a draft without any.
 func (b *builder) promised(draft *regions.Topology) promise {
 	if draft == nil || draft.Spec.Survive.Model == regions.ModelNone || draft.Spec.Survive.Failure == "" || len(b.found) == 0 {
 		return promise{}
@@ -25,7 +24,7 @@ func (b *builder) promised(draft *regions.Topology) promise {
 	s := draft.Spec.Survive
 	p := promise{failure: s.Failure, whileUpdating: s.WhileUpdating, voters: s.Voters}
 	replicas := 0
-	zoned := map[[2]string]bool{} // a zone is one of its region
+	zoned := map[[2]string]bool{} // zone names are unique only within a region
 	for _, f := range b.found {
 		replicas += f.Replicas
 		for _, z := range f.Zones {
@@ -52,7 +51,7 @@ func whileText(f regions.Failure) string {
 	return fmt.Sprintf(", and the loss of one %s while a replica restarts", f)
 }
 
-// regionPromiseHint asks validation what surviving a region would need.
+// regionPromiseHint uses validation to find what tolerating the loss of a region would require.
 func (b *builder) regionPromiseHint(p promise) string {
 	if p.failure == regions.FailureRegion {
 		return ""
@@ -67,7 +66,7 @@ func (b *builder) regionPromiseHint(p promise) string {
 	return ""
 }
 
-// regions are the regions in the order of the file.
+// regions returns the regions in file order.
 func (b *builder) regions() []string {
 	var out []string
 	for _, f := range b.found {
@@ -76,7 +75,7 @@ func (b *builder) regions() []string {
 	return slices.Compact(out)
 }
 
-// rollout is the order of regions: the fewest replicas first, so that a bad change meets the fewest.
+// rollout puts the regions with the fewest replicas first, to limit the impact of a bad change.
 func (b *builder) rollout() []string {
 	sizes := map[string]int{}
 	for _, f := range b.found {
@@ -87,7 +86,7 @@ func (b *builder) rollout() []string {
 	return out
 }
 
-// request is what each replica asks for: the largest of a few sizes that fits twice on the smallest node.
+// request returns the largest preset size that fits twice on the smallest node.
 func (b *builder) request() (cpu, memory, why string) {
 	const gi = int64(1) << 30
 	var milli, bytes int64
@@ -121,7 +120,6 @@ func (b *builder) request() (cpu, memory, why string) {
 		"starve the database."
 }
 
-// smallerKnown is the smaller of two amounts, of which 0 is not known.
 func smallerKnown(a, b int64) int64 {
 	if a == 0 || b != 0 && b < a {
 		return b

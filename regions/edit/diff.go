@@ -6,17 +6,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Line is one line that differs between two versions of a file.
+// Line is a line that differs between two versions of a file.
 type Line struct {
-	Number int    `json:"line"` // 1-based, in the version that has it: the new one where there is an After
+	Number int    `json:"line"` // 1-based, in the new version
 	Before string `json:"before,omitempty"`
 	After  string `json:"after,omitempty"`
-	// Added is set where the former version has no such line.
+	// Added is set if the old version has no such line.
 	Added bool `json:"added,omitempty"`
 }
 
-// Diff lists the lines in which an edited file differs from what it was. Edits change lines and
-// add some for the key replicas; they take none away.
+// Diff returns the lines that Apply changed or added. It assumes that no lines were removed.
 func Diff(before, after []byte) []Line {
 	old, edited := split(before), split(after)
 	var out []Line
@@ -35,7 +34,6 @@ func Diff(before, after []byte) []Line {
 	return out
 }
 
-// replicas tells a line that begins with the key.
 func replicas(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "replicas:") }
 
 func split(data []byte) []string {

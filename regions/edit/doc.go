@@ -1,9 +1,5 @@
-// Package edit changes numbers in a topology file and leaves every other byte as it is: comments,
-// order, indentation, quoting, line endings.
+// Package edit changes replica counts in a topology file and preserves every other byte. Start with Resolve and Apply.
 //
-// The YAML parser says where a value is; the bytes are changed there, and the result is read
-// again and compared with what was there before, value by value. Where that does not
-// prove that the wanted numbers alone have changed, the edit is refused.
-//
-// The package is pure: it reads no disk, no network and no clock.
+// It edits the bytes at the positions that the YAML parser reports, then parses the result and compares it with the original. It refuses
+// the edit unless only the intended numbers changed. The package is pure.
 package edit

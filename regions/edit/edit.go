@@ -13,29 +13,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// errUnproven ends an edit of which it could not be shown that it changes the wanted numbers alone.
+// errUnproven means that the edit could not be verified to change only the intended numbers.
 var errUnproven = errors.New("the file uses YAML syntax that quorate cannot safely edit. Change the replica count in the file manually")
 
-// splice replaces the bytes from start up to end by text.
+// splice replaces the bytes in [start, end) with text.
 type splice struct {
 	start, end int
 	text       string
 }
 
-// editor holds one document under edit.
 type editor struct {
 	source
 	root    *yaml.Node
-	aliased map[*yaml.Node]bool // what aliases elsewhere in the file mean
+	aliased map[*yaml.Node]bool // nodes that an alias refers to
 	splices []splice
-	set     map[*yaml.Node]int // values that become these numbers
-	added   map[*yaml.Node]int // mappings that get a key replicas
+	set     map[*yaml.Node]int
+	added   map[*yaml.Node]int // mappings that get a replicas key
 }
 
-// Apply makes the changes in the bytes of a topology file. A number behind an alias becomes
-// a number of its own; one inside an anchored block that is used elsewhere too is refused,
-// since it would change there as well. A cluster that says nothing of its
-// replicas gets the key, after its name. Changes to the same number are left out. The file keeps its encoding.
+// Apply applies the changes to a topology file and preserves its encoding. An alias is replaced with a literal number. A value inside an
+// anchor that is used elsewhere is refused. A missing replicas key is inserted after the cluster's name. No-op changes are skipped.
 func Apply(data []byte, changes []Change) ([]byte, error) {
 	encoding := regions.DetectEncoding(data)
 	text := encoding.Decode(data)
@@ -74,7 +71,6 @@ func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 	return out, nil
 }
 
-// findAliased notes every node that an alias means.
 func (e *editor) findAliased(n *yaml.Node) {
 	if n.Kind == yaml.AliasNode {
 		e.aliased[n.Alias] = true
@@ -85,7 +81,7 @@ func (e *editor) findAliased(n *yaml.Node) {
 	}
 }
 
-// change finds the number's place and notes the splice.
+// change locates the replica count and records its replacement.
 func (e *editor) change(c Change) error {
 	cluster, err := e.cluster(c.Cluster)
 	if err != nil {
@@ -112,7 +108,7 @@ func (e *editor) change(c Change) error {
 	return e.replace(name, value, c.After)
 }
 
-// decoded is a number of any notation in decimal.
+// decoded converts an integer in any YAML notation to decimal.
 func decoded(n *yaml.Node) string {
 	var number int64
 	if n.Decode(&number) != nil {
@@ -121,7 +117,6 @@ func decoded(n *yaml.Node) string {
 	return strconv.FormatInt(number, 10)
 }
 
-// replace notes that a value becomes a number.
 func (e *editor) replace(key, value *yaml.Node, number int) error {
 	e.set[value] = number
 	text := strconv.Itoa(number)
@@ -145,7 +140,7 @@ func (e *editor) replace(key, value *yaml.Node, number int) error {
 	return e.splice(start, start+len(value.Value), value.Value, text)
 }
 
-// splice notes a replacement where the bytes are the expected ones.
+// splice fails unless the range contains the expected bytes.
 func (e *editor) splice(start, end int, expected, text string) error {
 	if start < 0 || end > len(e.data) || string(e.data[start:end]) != expected {
 		return errUnproven
@@ -159,7 +154,6 @@ func (e *editor) shared(n *yaml.Node) error {
 		"its value", n.Line, n.Anchor)
 }
 
-// spliced are the bytes with every splice made.
 func (e *editor) spliced() []byte {
 	slices.SortFunc(e.splices, func(a, b splice) int { return cmp.Compare(a.start, b.start) })
 	var out []byte
@@ -171,8 +165,7 @@ func (e *editor) spliced() []byte {
 	return append(out, e.data[done:]...)
 }
 
-// same holds what is read after the edit against what was before: the values that were
-// to change are the wanted numbers, and all else is equal, anchors, tags and styles included.
+// same compares the trees before and after the edit, including anchors, tags and styles.
 func (e *editor) same(before, after *yaml.Node) bool {
 	if number, changed := e.set[before]; changed {
 		return after.Kind == yaml.ScalarNode && after.ShortTag() == "!!int" && after.Value == strconv.Itoa(number)
@@ -196,12 +189,10 @@ func (e *editor) same(before, after *yaml.Node) bool {
 	return true
 }
 
-// alike compares two nodes without what they hold.
 func alike(a, b *yaml.Node) bool {
 	return a.Kind == b.Kind && a.Tag == b.Tag && a.Value == b.Value && a.Anchor == b.Anchor && a.Style == b.Style
 }
 
-// nameAt is the index of the key name in a mapping's content.
 func nameAt(mapping *yaml.Node) int {
 	for i := 0; i < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == "name" {

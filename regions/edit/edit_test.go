@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// edited makes the changes of the targets in a file.
 func edited(text string, targets ...string) (string, error) {
 	t, _ := regions.Parse([]byte(text), "topology.yaml")
 	if t == nil {
@@ -24,7 +23,6 @@ func edited(text string, targets ...string) (string, error) {
 	return string(out), err
 }
 
-// file is a topology with these regions; "|" marks what an edit is to change.
 func file(regions string) string {
 	return "# top\napiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: bank}\nspec:\n" +
 		"  profile:   cockroachdb # wide\n  regions:\n" + regions
@@ -101,7 +99,7 @@ func TestApplyChangesTheNumberAlone(t *testing.T) {
 	}
 }
 
-// marked reads «before→after»; blanks inside of the marks that stand for nothing are cut.
+// marked expands «before→after» markers and trims their padding.
 func marked(text string) (before, after string) {
 	for {
 		plain, rest, found := strings.Cut(text, "«")

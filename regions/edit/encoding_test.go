@@ -32,7 +32,7 @@ func TestEditKeepsEncoding(t *testing.T) {
 			assert.Equal(t, string(got), want)
 			assert.DeepEqual(t, Diff([]byte(data), got), []Line{{Number: 4, Before: line, After: scaled.Replace(line)}})
 			if name != "UTF-8 with BOM" {
-				_, err = Apply([]byte(data+"\n"), changes) // as `echo >> file` leaves it
+				_, err = Apply([]byte(data+"\n"), changes) // like `echo >> file`
 				assert.ErrorContains(t, err, name[:len("UTF-16")])
 			}
 		})

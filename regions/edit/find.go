@@ -8,7 +8,6 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// cluster finds the mapping of a cluster by its name.
 func (e *editor) cluster(name string) (*yaml.Node, error) {
 	_, spec, err := e.field(e.root, "spec")
 	if err != nil {
@@ -46,7 +45,6 @@ func (e *editor) clusterIn(region *yaml.Node, name string) (*yaml.Node, error) {
 	return nil, nil
 }
 
-// resolved follows an alias.
 func resolved(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		return n.Alias
@@ -54,7 +52,7 @@ func resolved(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// value is the value of a key of a mapping, nil where there is none.
+// value returns nil if the key is missing.
 func value(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {
@@ -64,7 +62,7 @@ func value(mapping *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// own tells that a change inside of the node shows nowhere else in the file.
+// own rejects an alias or a referenced anchor, because editing it would change other parts of the file.
 func (e *editor) own(n *yaml.Node) error {
 	switch {
 	case n.Kind == yaml.AliasNode:
@@ -76,7 +74,6 @@ func (e *editor) own(n *yaml.Node) error {
 	return nil
 }
 
-// field finds a key of a mapping and its value, which must be there and belong to this place alone.
 func (e *editor) field(mapping *yaml.Node, key string) (name, found *yaml.Node, err error) {
 	name, found, err = e.pair(mapping, key)
 	if err == nil && found == nil {
@@ -88,7 +85,7 @@ func (e *editor) field(mapping *yaml.Node, key string) (name, found *yaml.Node, 
 	return name, found, err
 }
 
-// pair finds a key of a mapping and its value; both nil where the mapping has no such key.
+// pair returns nil nodes if the key is missing.
 func (e *editor) pair(mapping *yaml.Node, key string) (name, found *yaml.Node, err error) {
 	if mapping.Kind != yaml.MappingNode {
 		return nil, nil, fmt.Errorf("line %d is not a YAML mapping", mapping.Line)
@@ -101,8 +98,7 @@ func (e *editor) pair(mapping *yaml.Node, key string) (name, found *yaml.Node, e
 	return nil, nil, nil
 }
 
-// insert notes a new key replicas right after the cluster's name: in a block a line of its own with
-// the indentation of the name, in flow style an entry with the quotes of its key.
+// insert adds the key after the cluster's name, matching its indentation in block style and its quoting in flow style.
 func (e *editor) insert(cluster *yaml.Node, number int) error {
 	key, name, err := e.field(cluster, "name")
 	if err != nil {

@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// written is a topology file in some style, with the place of every number of replicas.
+// written is a topology file with the position of every replica count.
 type written struct {
 	text   strings.Builder
-	spans  map[string][2]int // cluster → start and end of its number
+	spans  map[string][2]int // cluster → byte range of its count
 	counts map[string]int
-	inside map[string][]string // region → clusters
+	inside map[string][]string
 }
 
-// drawFile writes a file in a style of its own: block or flow, with comments, blank lines, quotes,
-// wide characters and other line breaks.
+// drawFile varies block and flow style, comments, quoting, multi-byte characters and line endings.
 func drawFile(t *rapid.T) *written {
 	w := &written{spans: map[string][2]int{}, counts: map[string]int{}, inside: map[string][]string{}}
 	newline := rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "newline")
@@ -67,7 +66,6 @@ func drawFile(t *rapid.T) *written {
 	return w
 }
 
-// TestEditIsExactlyTheNumber: whatever the style, the bytes before and behind the number stay.
 func TestEditIsExactlyTheNumber(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawFile(t)
@@ -87,8 +85,7 @@ func TestEditIsExactlyTheNumber(t *testing.T) {
 	})
 }
 
-// TestSpread: the sum is what was asked, no cluster shrinks while another grows, and no other way
-// without that is more even.
+// The sum equals the total, no cluster scales down while another scales up, and no such distribution is more even.
 func TestSpread(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var before []Change
@@ -119,7 +116,7 @@ func TestSpread(t *testing.T) {
 	})
 }
 
-// FuzzApply: an edit is refused, or nothing but the wanted numbers changes.
+// An edit is either refused or sets the requested counts.
 func FuzzApply(f *testing.F) {
 	f.Add([]byte(file("  - {name: r1, clusters: [{name: use1, replicas: 3}]}\n")), 5)
 	f.Add([]byte(file("  - name: r1\n    clusters:\n    - name: use1\n")), 5)

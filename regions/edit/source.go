@@ -8,13 +8,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// source are the bytes of a file, with the starts of its lines as a YAML parser counts them.
+// source maps the YAML parser's positions to byte offsets.
 type source struct {
 	data  []byte
-	lines []int // byte offset of each line, behind any byte order mark
+	lines []int // byte offsets, after any byte order mark
 }
 
-// breaks are the line breaks of YAML 1.1 §5.4, which the parser counts; CRLF is one.
+// breaks follows YAML 1.1 §5.4, like the parser. CRLF is one break.
 func breaks() []string { return []string{"\r\n", "\n", "\r", "\u0085", "\u2028", "\u2029"} }
 
 func newSource(data []byte) source {
@@ -33,7 +33,7 @@ func newSource(data []byte) source {
 	return s
 }
 
-// breakAt is the length of the line break that the data begin with, 0 where they do not.
+// breakAt returns 0 unless data starts with a line break.
 func breakAt(data []byte) int {
 	for _, b := range breaks() {
 		if bytes.HasPrefix(data, []byte(b)) {
@@ -43,8 +43,7 @@ func breakAt(data []byte) int {
 	return 0
 }
 
-// offset is the byte at which a node begins; -1 where there is no such place. Columns count
-// characters, from 1.
+// offset returns a node's byte offset, or -1. Columns count characters from 1.
 func (s source) offset(n *yaml.Node) int {
 	if n.Line < 1 || n.Line > len(s.lines) {
 		return -1
@@ -60,7 +59,7 @@ func (s source) offset(n *yaml.Node) int {
 	return at
 }
 
-// valueStart is where a scalar itself begins, behind its anchor and its tag.
+// valueStart skips the node's anchor and tag.
 func (s source) valueStart(n *yaml.Node) int {
 	at := s.offset(n)
 	for at >= 0 && at < len(s.data) && (s.data[at] == '&' || s.data[at] == '!') {
@@ -72,7 +71,7 @@ func (s source) valueStart(n *yaml.Node) int {
 	return at
 }
 
-// tokenEnd is the byte behind a scalar of one line; false where that cannot be told.
+// tokenEnd returns the offset after a single-line scalar, or false if it cannot be determined.
 func (s source) tokenEnd(n *yaml.Node) (int, bool) {
 	start := s.valueStart(n)
 	if start < 0 || n.Kind != yaml.ScalarNode {
@@ -84,7 +83,7 @@ func (s source) tokenEnd(n *yaml.Node) (int, bool) {
 	case yaml.SingleQuotedStyle:
 		text = "'" + strings.ReplaceAll(n.Value, "'", "''") + "'"
 	case yaml.DoubleQuotedStyle:
-		text = `"` + n.Value + `"` // one with escapes is not found, and refused
+		text = `"` + n.Value + `"` // a string with escapes does not match and is refused
 	default:
 		return 0, false
 	}
@@ -98,8 +97,8 @@ func (s source) skipBlanks(at int) int {
 	return at
 }
 
-// lineEnd is the start of the line behind the byte, and the line break to use there. Where the last line
-// has no break, it is the end of the data, and ended is false.
+// lineEnd returns the start of the next line and the line break to use. If the last line has no break, it returns the end of the data and
+// false.
 func (s source) lineEnd(at int) (end int, newline string, ended bool) {
 	for ; at < len(s.data); at++ {
 		if size := breakAt(s.data[at:]); size > 0 {

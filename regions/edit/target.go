@@ -11,16 +11,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Change is one number of replicas that is to be another.
+// Change is a change to one replica count.
 type Change struct {
 	Cluster string `json:"cluster"`
-	// Pool is the key under the cluster's pools; empty: the cluster's replicas.
+	// Pool is a key of the cluster's pools, or empty for its replicas field.
 	Pool   string `json:"pool,omitempty"`
-	Before int    `json:"before"` // 0 where the file does not say
+	Before int    `json:"before"` // 0 if unset
 	After  int    `json:"after"`
 }
 
-// String is <cluster>[/<pool>]: <before> → <after>.
+// String returns <cluster>[/<pool>]: <before> → <after>.
 func (c Change) String() string { return fmt.Sprintf("%s: %d → %d", c.place(), c.Before, c.After) }
 
 func (c Change) place() string {
@@ -30,13 +30,11 @@ func (c Change) place() string {
 	return c.Cluster + "/" + c.Pool
 }
 
-// Resolve reads targets of the form REGION=N, CLUSTER=N, REGION/POOL=N or CLUSTER/POOL=N against a
-// topology, which need not be valid. A region's number is spread over its clusters: see spread.
-// The changes come in the order of the file, those that change nothing included. All
-// wrong targets are reported together.
+// Resolve resolves targets of the form REGION=N, CLUSTER=N, REGION/POOL=N or CLUSTER/POOL=N against a topology, which need not be valid.
+// A region's count is distributed over its clusters. Changes, including no-ops, are in file order. The error lists all invalid targets.
 func Resolve(t *regions.Topology, targets []string) ([]Change, error) {
 	var problems []error
-	asked := map[string]string{} // place → target
+	asked := map[string]string{}
 	var out []Change
 	for _, text := range targets {
 		changes, err := resolve(t, text)
@@ -90,7 +88,7 @@ func resolve(t *regions.Topology, text string) ([]Change, error) {
 	return spread(changes, int(count)), nil
 }
 
-// clustersOf are the clusters that a region's or a cluster's name means, in the order of the file.
+// clustersOf returns a region's clusters in file order, or the named cluster.
 func clustersOf(t *regions.Topology, name string) []regions.Cluster {
 	for _, r := range t.Spec.Regions {
 		if r.Name == name {
@@ -105,7 +103,6 @@ func clustersOf(t *regions.Topology, name string) []regions.Cluster {
 	return nil
 }
 
-// known are all names that a target may have.
 func known(t *regions.Topology) []string {
 	var out []string
 	for _, r := range t.Spec.Regions {
@@ -117,11 +114,10 @@ func known(t *regions.Topology) []string {
 	return out
 }
 
-// position is the place of a cluster in the file.
 func position(t *regions.Topology, cluster string) int { return slices.Index(known(t), cluster) }
 
-// present finds what the file says now of a pool of a cluster. A cluster with one pool needs no
-// name of it; one with replicas has the pool of the deployment's name.
+// present returns a Change with Before set. The pool name is optional if the cluster has one pool. Without a pools field, that pool is
+// named after the deployment.
 func present(t *regions.Topology, c regions.Cluster, pool string) (Change, error) {
 	change := Change{Cluster: c.Name, Before: c.Replicas}
 	if len(c.Pools) == 0 {
@@ -148,10 +144,8 @@ func present(t *regions.Topology, c regions.Cluster, pool string) (Change, error
 	return change, nil
 }
 
-// spread brings the sum of several clusters to total, as evenly as can be without taking a replica
-// away in one cluster to add it in another: each replica that is added goes where there are fewest, the
-// first in the file among equals; each that is taken away comes from where there are most, the last in
-// the file among equals.
+// spread brings the clusters to total replicas as evenly as possible, without moving replicas between them. It adds to the first smallest
+// cluster and removes from the last largest.
 func spread(changes []Change, total int) []Change {
 	if len(changes) == 1 {
 		changes[0].After = total
@@ -163,7 +157,7 @@ func spread(changes []Change, total int) []Change {
 		sum += changes[i].After
 	}
 	if total > maxSpread {
-		changes[0].After += total - sum // no layout at all: validation says so, once
+		changes[0].After += total - sum // invalid anyway; validation reports it once
 		return changes
 	}
 	for ; sum < total; sum++ {
@@ -175,7 +169,7 @@ func spread(changes []Change, total int) []Change {
 	return changes
 }
 
-// maxSpread is more than any topology may have (regions: too-many-replicas).
+// maxSpread exceeds what any valid topology can have (too-many-replicas).
 const maxSpread = 100_000
 
 func fewest(changes []Change) int {

@@ -13,12 +13,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownAccountsAnnotation is on the Secret if the name server's pods can renew tokens of accounts of their own. Older pods
-// ask for the next token of the account that all clusters share, and would get none.
+// ownAccountsAnnotation on the credentials Secret means that the DNS server pods can renew tokens of per-cluster ServiceAccounts. Older
+// pods request a token of the shared ServiceAccount, which would be denied.
 const ownAccountsAnnotation = "quorate.dev/own-accounts"
 
-// accountOf reads from a token which ServiceAccount it belongs to (KEP-1205); empty if it does not say so. The token is not
-// checked: whoever issued it did that.
+// accountOf returns the ServiceAccount named in a token's claims (KEP-1205), or empty strings. It does not verify the token.
 func accountOf(token []byte) (name, uid string) {
 	parts := strings.Split(string(token), ".")
 	if len(parts) != 3 {
@@ -36,7 +35,7 @@ func accountOf(token []byte) (name, uid string) {
 	return said.Kubernetes.Account.Name, said.Kubernetes.Account.UID
 }
 
-// watcherAccounts returns the UIDs of the accounts with which single clusters watch this one, by cluster; nil if they may not be listed.
+// watcherAccounts returns the UID of the ServiceAccount that each other cluster uses to watch this one, or nil if listing is forbidden.
 func (s credentialStore) watcherAccounts(ctx context.Context, scope Scope) (map[string]string, error) {
 	var list *corev1.ServiceAccountList
 	err := s.read(ctx, "list DNS server ServiceAccounts in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
@@ -60,8 +59,8 @@ func (s credentialStore) watcherAccounts(ctx context.Context, scope Scope) (map[
 	return out, nil
 }
 
-// OwnAccounts tells whether the name server inside this cluster can renew tokens of accounts of its own: it says so, it has
-// one already, or it does not run yet.
+// OwnAccounts reports whether this cluster's DNS server can renew tokens of per-cluster ServiceAccounts. That is the case if it
+// advertises support, already has such a token, or is not deployed yet.
 func (s credentialStore) OwnAccounts(ctx context.Context, scope Scope) (bool, error) {
 	secret, err := s.credentialsSecret(ctx, scope)
 	if err != nil || ownAccounts(secret) {
@@ -80,8 +79,8 @@ func ownAccounts(secret *corev1.Secret) bool {
 	return secret.Annotations[ownAccountsAnnotation] != ""
 }
 
-// ensure makes objects of the name server that are in no overlay. They are deleted with the ServiceAccount of its pods,
-// which goes when the topology has no name server inside the clusters any more.
+// ensure applies DNS server objects that are not part of an overlay. The ServiceAccount of the DNS server pods owns them, so they are
+// garbage-collected when the in-cluster DNS server is removed.
 func (s credentialStore) ensure(ctx context.Context, scope Scope, objects []map[string]any) error {
 	owner, err := s.serviceAccount(ctx, scope.Namespace, regions.NameServerPodAccount(scope.Deployment))
 	if err != nil {

@@ -15,13 +15,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// tokenOf returns a token with the claims of a ServiceAccount, unsigned.
 func tokenOf(name, uid string) []byte {
 	claims := fmt.Sprintf(`{"kubernetes.io":{"namespace":"db","serviceaccount":{"name":%q,"uid":%q}}}`, name, uid)
 	return []byte("e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".c2ln")
 }
 
-// The token says whose it is, whoever wrote the note beside it.
+// The token's claims override the stored metadata.
 func TestWhoseTokenItIs(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -40,8 +39,8 @@ func TestWhoseTokenItIs(t *testing.T) {
 	}
 }
 
-// A cluster has an account of its own in the other one. Its token opens what a name server needs and gives the next token
-// of the same account, not of one that others share. What is published without the Secret is what the Secret says.
+// A per-cluster token can list EndpointSlices and renew itself, but cannot request a token of the shared ServiceAccount. The published
+// metadata matches the Secret.
 func TestAccountOfItsOwn(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)

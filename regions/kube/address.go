@@ -6,7 +6,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// apiServer returns the address that a context leads to, for people: without a password that may be in the URL.
+// apiServer returns the API server's URL for display, without user name and password.
 func apiServer(config *rest.Config) string {
 	if config == nil {
 		return ""

@@ -6,7 +6,6 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// People are shown where a context leads, but no password in the address.
 func TestAPIServer(t *testing.T) {
 	t.Parallel()
 	for host, want := range map[string]string{

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// podAddresses returns what nodes and pods show of the pods' addresses.
+// podAddresses collects pod IPs and pod CIDRs from nodes and pods.
 func podAddresses(nodes []corev1.Node, pods []corev1.Pod) addresses.Pods {
 	var out addresses.Pods
 	for i := range nodes {
@@ -40,7 +40,6 @@ func podAddresses(nodes []corev1.Node, pods []corev1.Pod) addresses.Pods {
 	return out
 }
 
-// podRanges returns the ranges that a node names for its pods.
 func podRanges(n *corev1.Node) []string {
 	if len(n.Spec.PodCIDRs) == 0 && n.Spec.PodCIDR != "" {
 		return []string{n.Spec.PodCIDR}
@@ -48,8 +47,8 @@ func podRanges(n *corev1.Node) []string {
 	return n.Spec.PodCIDRs
 }
 
-// clusterRange finds the flag by which kube-proxy and kube-controller-manager learn the addresses of all pods. Some run them from a
-// shell (kubernetes, cluster/gce/manifests/kube-proxy.manifest), so it may be in the middle of an argument.
+// clusterRange matches the --cluster-cidr flag of kube-proxy and kube-controller-manager. Some distributions start them from a shell
+// (kubernetes, cluster/gce/manifests/kube-proxy.manifest), so the flag can be inside an argument.
 var clusterRange = regexp.MustCompile(`--cluster-cidr[= ]([0-9a-fA-F:./,]+)`)
 
 func namedRanges(p *corev1.Pod) []netip.Prefix {
@@ -66,7 +65,7 @@ func namedRanges(p *corev1.Pod) []netip.Prefix {
 	return out
 }
 
-// prefixes returns the ranges among the texts.
+// prefixes skips values that are not valid CIDRs.
 func prefixes(texts []string) []netip.Prefix {
 	var out []netip.Prefix
 	for _, text := range texts {
@@ -77,8 +76,8 @@ func prefixes(texts []string) []netip.Prefix {
 	return out
 }
 
-// ServiceAddresses reads which addresses the cluster has for Services, and which of them are taken. Nothing is changed: where the
-// cluster has no ServiceCIDRs, a dry run of a Service makes the API server name its range.
+// ServiceAddresses returns the cluster's Service CIDRs and the allocated cluster IPs. It changes nothing: without the ServiceCIDR API, it
+// learns the range from a dry run of a Service.
 func (s inspector) ServiceAddresses(ctx context.Context) (addresses.Services, error) {
 	out := addresses.Services{Taken: map[netip.Addr]string{}}
 	var services corev1.ServiceList
@@ -103,7 +102,7 @@ func (s inspector) ServiceAddresses(ctx context.Context) (addresses.Services, er
 	return out, nil
 }
 
-// assumeRange concludes a part of the range from the API server's own Service, which everybody may read in most clusters.
+// assumeRange infers part of the Service CIDR from Service default/kubernetes, which all users can read in most clusters.
 func (s inspector) assumeRange(ctx context.Context, out *addresses.Services) error {
 	var own *corev1.Service
 	err := s.read(ctx, "get Service default/kubernetes", func(ctx context.Context) (err error) {
@@ -125,14 +124,13 @@ func (s inspector) assumeRange(ctx context.Context, out *addresses.Services) err
 
 func take(taken map[netip.Addr]string, service *corev1.Service) {
 	for _, ip := range service.Spec.ClusterIPs {
-		if addr, err := netip.ParseAddr(ip); err == nil { // that of a headless Service is None
+		if addr, err := netip.ParseAddr(ip); err == nil { // "None" for a headless Service
 			taken[addr] = service.Namespace + "/" + service.Name
 		}
 	}
 }
 
-// serviceRanges returns the ranges of the Services' addresses, first that of the family which a Service gets if it asks for none. It
-// is empty if nothing tells them.
+// serviceRanges returns the Service CIDRs, primary IP family first. The result is empty if they cannot be determined.
 func (s inspector) serviceRanges(ctx context.Context) ([]netip.Prefix, error) {
 	var list *networkingv1.ServiceCIDRList
 	err := s.read(ctx, "list servicecidrs", func(ctx context.Context) (err error) {
@@ -140,12 +138,12 @@ func (s inspector) serviceRanges(ctx context.Context) ([]netip.Prefix, error) {
 		return err
 	})
 	switch {
-	case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // before Kubernetes 1.33 there are none
+	case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // the API was added in Kubernetes 1.33
 		return s.rangesByDryRun(ctx)
 	case err != nil:
 		return nil, err
 	}
-	// The cluster's first one is called kubernetes, and the order of its families is that of the cluster.
+	// The default ServiceCIDR is named kubernetes, and lists the IP families in the cluster's order.
 	slices.SortStableFunc(list.Items, func(a, b networkingv1.ServiceCIDR) int { return cmp.Compare(rank(a), rank(b)) })
 	var out []netip.Prefix
 	for _, c := range list.Items {
@@ -163,12 +161,12 @@ func rank(c networkingv1.ServiceCIDR) int {
 	return 1
 }
 
-// validRange is how an API server refuses an address that is in none of its ranges
-// (kubernetes, pkg/registry/core/service/ipallocator, ErrNotInRange).
+// validRange matches the API server's error for a cluster IP outside the Service CIDRs (kubernetes,
+// pkg/registry/core/service/ipallocator, ErrNotInRange).
 var validRange = regexp.MustCompile(`range of valid IPs is ([0-9a-fA-F:./]+)`)
 
-// rangesByDryRun asks for a Service with an address that no cluster gives out: one for documentation (RFC 5737), and one whose
-// packets are discarded (RFC 6666). Such a request is never carried out, and the refusal names the range.
+// rangesByDryRun dry-runs Services with cluster IPs that no cluster allocates (RFC 5737 and RFC 6666). The API server's rejection names
+// the valid range.
 func (s inspector) rangesByDryRun(ctx context.Context) ([]netip.Prefix, error) {
 	families := []struct {
 		family  corev1.IPFamily

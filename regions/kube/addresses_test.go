@@ -48,7 +48,7 @@ func TestPodAddresses(t *testing.T) {
 	}
 }
 
-// servicesOf asks a server with these answers for the addresses of its Services. dryRun answers the requests that would make one.
+// servicesOf calls ServiceAddresses on a fake API server. dryRun handles the dry-run creation of Services.
 func servicesOf(t *testing.T, answers map[string]any, dryRun http.HandlerFunc) addresses.Services {
 	t.Helper()
 	reads := &answerer{answers: answers}
@@ -85,7 +85,7 @@ func serviceList(items ...corev1.Service) corev1.ServiceList {
 	return corev1.ServiceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ServiceList"}, Items: items}
 }
 
-// refuses answers as an API server does to an address that it does not give out (kubernetes, ipallocator.ErrNotInRange).
+// refuses responds as the API server does to a cluster IP that is out of range (kubernetes, ipallocator.ErrNotInRange).
 func refuses(w http.ResponseWriter, message string, code int32) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(int(code))

@@ -28,7 +28,7 @@ func (c comparison) AdmittedPodSpecs(ctx context.Context, scope Scope, objects [
 		}
 		t, err := c.target(ctx, object, scope.Namespace)
 		if err != nil {
-			continue // comparing the objects reports it
+			continue // Compare reports this error
 		}
 		if spec := c.admittedPodSpec(ctx, t); spec != nil {
 			out[t.ref.Name] = *spec
@@ -50,13 +50,13 @@ func (c comparison) admittedPodSpec(ctx context.Context, t target) *corev1.PodSp
 		if admitted, err = c.dryRunPod(ctx, metav1.NamespaceDefault, pod); err != nil {
 			return nil
 		}
-		// Only tolerations are taken over: a node selector may be specific to namespace default, and would fail the checks wrongly.
+		// Only the tolerations are copied: a node selector may be specific to namespace default, and would cause false failures.
 		pod.Spec.Tolerations = admitted.Spec.Tolerations
 		return &pod.Spec
 	}
 	l, err := workloads{c.connection}.list(ctx, t.ref.Namespace)
 	if err != nil {
-		return nil // the observation of the cluster reports it
+		return nil // Observe reports this error
 	}
 	templates := l.revisionPodSpecs()
 	for _, existing := range l.pods {

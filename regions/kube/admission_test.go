@@ -51,7 +51,7 @@ func TestUpdatedPodKeepsAdmissionChanges(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes                    func(*site)
 		original, admitted, next corev1.PodSpec
-		node                     string // empty: the updated pod is unschedulable
+		node                     string // empty if the updated pod is unschedulable
 	}{
 		"injected toleration":                  {nodes: taintZone, admitted: tolerating, node: "a1"},
 		"toleration removed from the template": {nodes: taintZone, original: tolerating, admitted: tolerating},

@@ -10,32 +10,29 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// An alarm is a pod that never runs. It makes the controller of a StatefulSet create the pods again as soon as the quota
-// that kept them away is gone, even if no quorate is left to do that. Otherwise the controller would wait as long again as
-// the failure lasted: it tries less and less often, and nothing wakes it when a quota goes.
+// A wakeup pod is a pod that is never scheduled. It makes the StatefulSet controller recreate the replicas as soon as the drill's
+// ResourceQuota is deleted, even if quorate is no longer running. Deleting a quota does not requeue a StatefulSet, so exponential backoff
+// would otherwise double the length of the outage.
 //
-// What it relies on, in the source of Kubernetes 1.37.2:
+// This relies on the following behaviour of Kubernetes 1.37.2:
 //
-//   - The quota controls the pod, and the StatefulSet is another owner of it. So the garbage collector does not delete
-//     the pod with the quota, but takes the quota
-//     off its owners (pkg/controller/garbagecollector, attemptToDeleteItem).
-//   - A pod that nobody controls any more wakes the StatefulSet that selects it
-//     (pkg/controller/statefulset/stateful_set.go, updatePod). By its name it is one replica
-//     too many, so it is deleted at once or, if pods start in order, after the last one.
-//   - No scheduler knows it, so it takes nothing of a node, has no address, and is in no Service.
-//   - While somebody else controls it, a PodDisruptionBudget that selects it lets nobody evict anything. Nobody should, during a drill.
+//   - The quota is the pod's controller, and the StatefulSet is a second owner. When the quota is deleted, the garbage collector only
+//     removes that owner reference (pkg/controller/garbagecollector, attemptToDeleteItem).
+//   - An orphaned pod requeues the StatefulSet that selects it (pkg/controller/statefulset/stateful_set.go, updatePod). Its ordinal is
+//     out of range, so it is deleted immediately or, with OrderedReady, after the last replica has started.
+//   - An unscheduled pod uses no node resources, has no IP and is not an endpoint of any Service.
+//   - While the quota controls the pod, a PodDisruptionBudget that selects it denies all evictions, which is desirable during a drill.
 
 const (
-	// alarmOrdinal is the number of a replica that no StatefulSet has.
+	// alarmOrdinal is higher than the ordinal of any real replica.
 	alarmOrdinal = "99999"
-	// nobody is a scheduler that does not exist.
-	nobody = "quorate.dev/nobody"
+	nobody       = "quorate.dev/nobody"
 )
 
-// setAlarms makes an alarm for each StatefulSet, if the cluster allows it: a failure works without.
+// setAlarms creates a wakeup pod for each StatefulSet. A rejected pod is ignored, because the fault works without it.
 func (s faults) setAlarms(ctx context.Context, f Fault, quota *corev1.ResourceQuota) error {
 	if quota == nil {
-		return nil // whoever made the quota did this too
+		return nil // the run that created the quota also created the pods
 	}
 	for _, name := range f.Sets {
 		var set *appsv1.StatefulSet
@@ -75,7 +72,7 @@ func (f Fault) alarm(set *appsv1.StatefulSet, quota *corev1.ResourceQuota) *core
 		Spec: f.pod(),
 	}
 	maps.Copy(pod.Labels, f.labels())
-	pod.Labels[appsv1.PodIndexLabel] = "none" // so that nobody takes it for a replica (replicaOf)
+	pod.Labels[appsv1.PodIndexLabel] = "none" // so that podReplicaID does not count it as a replica
 	pod.Spec.SchedulerName, pod.Spec.ActiveDeadlineSeconds = nobody, &moment
 	return pod
 }

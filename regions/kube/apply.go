@@ -13,31 +13,29 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ApplyOptions say as which field manager to apply, and which fields to take from other managers.
+// ApplyOptions selects the field manager of an apply, and which fields it takes from other managers.
 type ApplyOptions struct {
 	Manager string
-	// TakeOver makes Manager the owner of fields that others own at exactly the value applied. Those who wrote them once no
-	// longer own them; those who apply them again and again stay owners. A field that another manager owns at a different
-	// value is still a Conflict.
+	// TakeOver makes Manager the owner of fields that other managers own with the same value. One-time writers lose their ownership;
+	// managers that apply continuously keep it. A field owned with a different value is still a Conflict.
 	TakeOver bool
-	// Force are managers whose fields are taken, whatever their values.
+	// Force lists the managers whose fields are taken regardless of their values.
 	Force []string
 }
 
-// Applied is the outcome of an apply.
+// Applied is the result of a server-side apply.
 type Applied struct {
 	ResourceVersion string
-	Changed         bool // false: the object was already so, and its fields' managers too
+	Changed         bool // false if neither the object nor its field ownership changed
 
 	after *unstructured.Unstructured
 }
 
-// writer changes single objects as a whole: it applies and deletes them, and takes fields from other managers.
+// writer applies and deletes single objects, and takes field ownership from other managers.
 type writer struct{ objects }
 
-// Apply applies one object that is not a StatefulSet (server-side apply). Fields that other managers own are a Conflict;
-// with TakeOver, only those that they own at another value, judged by exactly the state that is written over. Repeating it
-// is harmless.
+// Apply server-side applies an object that is not a StatefulSet. It is idempotent. Fields that other managers own cause a Conflict; with
+// TakeOver, only those that have a different value in the version being overwritten.
 func (w writer) Apply(ctx context.Context, object map[string]any, opts ApplyOptions) (Applied, error) {
 	t, err := w.target(ctx, object, "")
 	if err != nil {
@@ -59,8 +57,8 @@ func (w writer) Apply(ctx context.Context, object map[string]any, opts ApplyOpti
 	return applied, err
 }
 
-// takeOver applies over exactly the state given, and then ends what others own of it. If it is cut off in between, the
-// fields are shared, as a comparison shows, and repeating it ends that.
+// takeOver applies over the given live version, and then removes co-owners from the applied fields. If it is interrupted in between,
+// Compare reports the fields as shared and a retry completes the takeover.
 func (w writer) takeOver(ctx context.Context, t target, live *unstructured.Unstructured, opts ApplyOptions) (Applied, error) {
 	applied, err := w.applyOver(ctx, t, live, opts)
 	if err != nil {
@@ -69,8 +67,8 @@ func (w writer) takeOver(ctx context.Context, t target, live *unstructured.Unstr
 	return w.endSharing(ctx, t, applied, opts)
 }
 
-// applyOver applies over exactly the state given. It does so without force, unless a forced dry run shows that nothing is
-// in the way but ownership that may be taken, and values of managers that may be forced.
+// applyOver applies with the resourceVersion of live as a precondition. It forces the apply only if a forced dry run shows that opts
+// permits every conflict.
 func (w writer) applyOver(ctx context.Context, t target, live *unstructured.Unstructured, opts ApplyOptions) (Applied, error) {
 	manager := opts.Manager
 	unbound := ours(t.object, live)
@@ -83,7 +81,7 @@ func (w writer) applyOver(ctx context.Context, t target, live *unstructured.Unst
 	switch {
 	case !conflicts:
 		return applied, err
-	case live == nil: // somebody made it meanwhile
+	case live == nil: // the object was created concurrently
 		return Applied{}, &Changed{Cluster: w.name, Object: t.ref, Err: err}
 	}
 	result, tryErr := w.dryRun(ctx, t, unbound, live, manager)
@@ -105,7 +103,6 @@ func (w writer) applyOver(ctx context.Context, t target, live *unstructured.Unst
 	return w.apply(ctx, t, object, live, metav1.ApplyOptions{FieldManager: manager, Force: true})
 }
 
-// apply applies an object, and compares the result with what was live before.
 func (w writer) apply(ctx context.Context, t target, object, live *unstructured.Unstructured, opts metav1.ApplyOptions) (Applied, error) {
 	after, err := w.patch(ctx, t, object, opts)
 	if err != nil {
@@ -114,8 +111,8 @@ func (w writer) apply(ctx context.Context, t target, object, live *unstructured.
 	return Applied{ResourceVersion: after.GetResourceVersion(), Changed: changed(live, after), after: after}, nil
 }
 
-// changed tells whether an apply did anything. A new resourceVersion alone does not mean that: an
-// apply that changes nothing may still put managedFields, which are ordered by time, in another order.
+// changed reports whether an apply changed the content or the field ownership. The resourceVersion is not a reliable sign, because a
+// no-op apply can reorder managedFields.
 func changed(before, after *unstructured.Unstructured) bool {
 	if before == nil {
 		return true
@@ -124,9 +121,8 @@ func changed(before, after *unstructured.Unstructured) bool {
 		!reflect.DeepEqual(ownership(before), ownership(after))
 }
 
-// EnsureNamespace makes the namespace exist with the labels and annotations given, except those that others have set to
-// another value. If it has them already, it is left alone, so that no right to write namespaces is needed. A namespace that
-// is being deleted is an error.
+// EnsureNamespace creates the namespace or applies its labels and annotations, except those that other managers have set to a different
+// value. An up-to-date namespace is not written, so no write permission is needed. A terminating namespace is an error.
 func (w writer) EnsureNamespace(ctx context.Context, wanted map[string]any) (Applied, error) {
 	t, err := w.target(ctx, wanted, "")
 	if err != nil {
@@ -150,7 +146,6 @@ func (w writer) EnsureNamespace(ctx context.Context, wanted map[string]any) (App
 	return w.apply(ctx, t, object, live, metav1.ApplyOptions{FieldManager: ManagerQuorate})
 }
 
-// within tells whether every entry of part is in all.
 func within(part, all map[string]string) bool {
 	for key, want := range part {
 		if have, ok := all[key]; !ok || have != want {

@@ -22,7 +22,7 @@ func TestApplyAndDelete(t *testing.T) {
 		}
 	}
 	theirs := configMap(namespace, "cm", map[string]any{"a": "2"})
-	for _, takeOver := range []bool{false, true} { // the value differs: taking over does not allow overwriting it
+	for _, takeOver := range []bool{false, true} { // TakeOver does not permit overwriting a different value
 		_, err := c.Apply(t.Context(), theirs, ApplyOptions{Manager: "other", TakeOver: takeOver})
 		var conflict *Conflict
 		if !errors.As(err, &conflict) || !slices.Equal(conflict.Fields,
@@ -31,7 +31,7 @@ func TestApplyAndDelete(t *testing.T) {
 		}
 	}
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: namespace, Name: "cm"}
-	for range 2 { // the second time it is gone already
+	for range 2 { // deleting is idempotent
 		if err := c.Delete(t.Context(), ref); err != nil {
 			t.Error(err)
 		}
@@ -117,7 +117,7 @@ func TestLeaseTakeover(t *testing.T) {
 	if _, err := c.RenewLease(t.Context(), namespace, "quorate-bank", first, now); err != nil {
 		t.Fatal(err)
 	}
-	clock = clock.Add(29 * time.Second) // unchanged for 29 s only
+	clock = clock.Add(29 * time.Second) // unchanged for only 29 s
 	wantHeld()
 	clock = clock.Add(29 * time.Second)
 	wantHeld()

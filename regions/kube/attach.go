@@ -11,19 +11,18 @@ import (
 	"k8s.io/client-go/tools/remotecommand"
 )
 
-// Streams connect a command in a container with whoever runs it.
+// Streams are the standard streams of an interactive command in a container.
 type Streams struct {
-	In       io.Reader // nil: the command gets no input
+	In       io.Reader // nil for no input
 	Out, Err io.Writer
-	// Sizes has the sizes of the terminal in which the command runs, as they change; nil: it runs in none. In a terminal, errors
-	// come on Out too.
+	// Sizes delivers terminal size changes. If it is nil, no TTY is allocated. With a TTY, stderr is merged into Out.
 	Sizes <-chan remotecommand.TerminalSize
 }
 
-// sizes is a queue of terminal sizes, as client-go asks for them.
+// sizes implements remotecommand.TerminalSizeQueue.
 type sizes <-chan remotecommand.TerminalSize
 
-// Next waits for the next size; nil ends it.
+// Next blocks until the next size change, and returns nil when the channel is closed.
 func (s sizes) Next() *remotecommand.TerminalSize {
 	if size, more := <-s; more {
 		return &size
@@ -31,8 +30,8 @@ func (s sizes) Next() *remotecommand.TerminalSize {
 	return nil
 }
 
-// Attach runs a command in a container for somebody who works with it, and returns its exit code, or -1 if the server said that
-// it failed, but not how. The command's words are in no message: they may be a secret.
+// Attach runs an interactive command in a container. It returns the exit code, or -1 if the server reported a failure without one. Errors
+// omit the command line, because it may contain secrets.
 func (c commands) Attach(ctx context.Context, request ExecRequest, s Streams) (code int, err error) {
 	attempt := fmt.Sprintf("run a command in pod %s/%s", request.Namespace, request.Pod)
 	terminal := s.Sizes != nil
@@ -54,7 +53,7 @@ func (c commands) Attach(ctx context.Context, request ExecRequest, s Streams) (c
 	return code, nil
 }
 
-// ReadPod returns a pod as the API server has it, and whether it is ready.
+// ReadPod returns a pod as an unstructured object, and whether it is ready.
 func (c commands) ReadPod(ctx context.Context, namespace, name string) (object map[string]any, ready bool, err error) {
 	var pod *corev1.Pod
 	err = c.read(ctx, "get pod "+namespace+"/"+name, func(ctx context.Context) (err error) {

@@ -20,26 +20,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// generationKey is only in the ConfigMap: no file has that name.
+// generationKey exists only in the ConfigMap, and cannot collide with a certificate file.
 const generationKey = "generation"
 
-// trustedFile is the file of all CAs that are trusted, in the Secret and in the ConfigMap.
+// trustedFile is the key of the trusted CA bundle in both the Secret and the ConfigMap.
 const trustedFile = "ca.crt"
 
-// publicAnnotation is on the Secret: a digest of what the ConfigMap beside it contains.
+// publicAnnotation on the Secret holds a digest of the data of the matching ConfigMap.
 const publicAnnotation = "quorate.dev/certificates"
 
-// Certificate is one of a cluster's certificates with its key.
+// Certificate is a certificate chain with its private key.
 type Certificate struct {
-	File       string // without its extension
+	File       string // file name without extension
 	Chain, Key []byte // PEM
 }
 
-// certificateStore keeps the certificates of the replicas, and the key of the authority that issues them.
+// certificateStore stores the replicas' certificates and the CA that issues them.
 type certificateStore struct{ writer }
 
-// certificates returns what the cluster has, according to the ConfigMap; the Secret is only asked whether it has the same.
-// It is nil if the scope has no certificates.
+// certificates reads the certificates from the ConfigMap, and checks that the Secrets match. It returns nil if the scope has no
+// certificates.
 func (s certificateStore) certificates(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
 	if scope.Certificates == CertificatesNone {
 		return nil, nil
@@ -68,10 +68,9 @@ func (s certificateStore) certificates(ctx context.Context, scope Scope) (*regio
 	return state, err
 }
 
-// told reads the content of the ConfigMap.
 func told(public map[string]string) *regions.CertificatesState {
 	state := &regions.CertificatesState{Trusted: public[trustedFile], Chains: map[string]string{}}
-	state.Generation, _ = strconv.Atoi(public[generationKey]) // none: the first one
+	state.Generation, _ = strconv.Atoi(public[generationKey]) // absent for the first generation
 	for name, chain := range public {
 		if file, ok := strings.CutSuffix(name, ".crt"); ok && name != trustedFile {
 			state.Chains[file] = chain
@@ -80,7 +79,7 @@ func told(public map[string]string) *regions.CertificatesState {
 	return state
 }
 
-// publicCertificates returns the content of the ConfigMap; nil if there is none.
+// publicCertificates returns the ConfigMap's data, or nil if it does not exist.
 func (s certificateStore) publicCertificates(ctx context.Context, scope Scope) (map[string]string, error) {
 	name := regions.CertificatesName(scope.Deployment)
 	var found *corev1.ConfigMap
@@ -97,25 +96,24 @@ func (s certificateStore) publicCertificates(ctx context.Context, scope Scope) (
 	return found.Data, nil
 }
 
-// ToldCertificates returns what everybody may know of the certificates of this cluster's replicas, even if the scope does
-// not look at them.
+// ToldCertificates returns the public certificates of this cluster's replicas, regardless of scope.Certificates.
 func (s certificateStore) ToldCertificates(ctx context.Context, scope Scope) (regions.CertificatesState, error) {
 	public, err := s.publicCertificates(ctx, scope)
 	return *told(public), err
 }
 
-// metadataOnly asks an API server for an object without its content.
+// metadataOnly is the Accept header that requests only an object's metadata.
 const metadataOnly = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 
-// mounted adds who filled the Secret that the pods mount, and why the pods do not get the certificates that the ConfigMap
-// names. It reads only the metadata of the Secret.
+// mounted records in state whether the Secret that the pods mount is missing, differs from the ConfigMap, or was written by another tool.
+// It reads only the Secret's metadata.
 func (s certificateStore) mounted(ctx context.Context, scope Scope, digest string, state *regions.CertificatesState) error {
 	name := regions.CertificatesName(scope.Deployment)
 	found, err := s.noted(ctx, scope, name, publicAnnotation)
 	switch {
 	case apierrors.IsNotFound(err):
 		state.Unmounted, state.Gone = "Secret/"+name+" is missing", true
-	case apierrors.IsForbidden(err): // those who only plan need not see it
+	case apierrors.IsForbidden(err): // planning does not require access to Secrets
 	case err != nil:
 		return err
 	case found != digest:
@@ -125,14 +123,14 @@ func (s certificateStore) mounted(ctx context.Context, scope Scope, digest strin
 	return nil
 }
 
-// noted returns an annotation of a Secret; empty if it has none. It reads no content.
+// noted returns an annotation of a Secret without reading its data.
 func (s certificateStore) noted(ctx context.Context, scope Scope, name, annotation string) (string, error) {
 	var secret metav1.PartialObjectMetadata
 	err := s.metadata(ctx, scope, name, &secret)
 	return secret.Annotations[annotation], err
 }
 
-// HasSecret reports whether the namespace has a Secret of that name. It reads no content.
+// HasSecret reports whether the Secret exists, without reading its data.
 func (s certificateStore) HasSecret(ctx context.Context, scope Scope, name string) (bool, error) {
 	err := s.metadata(ctx, scope, name, &metav1.PartialObjectMetadata{})
 	if apierrors.IsNotFound(err) {
@@ -141,7 +139,6 @@ func (s certificateStore) HasSecret(ctx context.Context, scope Scope, name strin
 	return err == nil, err
 }
 
-// metadata reads the metadata of a Secret, and none of its content.
 func (s certificateStore) metadata(ctx context.Context, scope Scope, name string, into *metav1.PartialObjectMetadata) error {
 	return s.read(ctx, "get the metadata of Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
 		answer, err := s.clientset.CoreV1().RESTClient().Get().Namespace(scope.Namespace).Resource("secrets").Name(name).
@@ -161,8 +158,8 @@ func publicDigest(public map[string]string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// StoreCertificates gives the replicas of this cluster their certificates, and publishes them without the keys. The Secret
-// is written first: if a run ends in between, the next one finds that the two differ, and issues them again.
+// StoreCertificates writes the replicas' certificates to the Secret, and then publishes them without keys in the ConfigMap. If a run is
+// interrupted in between, the next run detects the mismatch and reissues them.
 func (s certificateStore) StoreCertificates(ctx context.Context, scope Scope, generation int, trusted []byte, issued []Certificate) error {
 	state := regions.CertificatesState{Trusted: string(trusted), Generation: generation, Chains: map[string]string{}}
 	whole := map[string]any{trustedFile: base64.StdEncoding.EncodeToString(trusted)}
@@ -181,7 +178,6 @@ func (s certificateStore) StoreCertificates(ctx context.Context, scope Scope, ge
 	return s.tell(ctx, scope, public)
 }
 
-// telling returns the content of the ConfigMap; told reads it.
 func telling(state regions.CertificatesState) map[string]string {
 	public := map[string]string{trustedFile: state.Trusted}
 	if state.Generation > 0 {
@@ -201,7 +197,7 @@ func (s certificateStore) tell(ctx context.Context, scope Scope, public map[stri
 	return s.keep(ctx, certificateObject("ConfigMap", scope.Deployment, scope.Namespace, regions.CertificatesName(scope.Deployment), data))
 }
 
-// keep applies an object that is quorate's alone. If somebody put it back from a backup, and so owns its fields, they are taken.
+// keep applies an object that only quorate should manage, overriding conflicting managers such as a backup restore tool.
 func (s certificateStore) keep(ctx context.Context, object map[string]any) error {
 	opts := ApplyOptions{Manager: ManagerQuorate}
 	_, err := s.Apply(ctx, object, opts)
@@ -216,7 +212,7 @@ func (s certificateStore) keep(ctx context.Context, object map[string]any) error
 	return err
 }
 
-// ReadCA returns the Secret in which this cluster keeps the certificate authority; nil if it keeps none.
+// ReadCA returns the data of this cluster's CA Secret, or nil if it does not exist.
 func (s certificateStore) ReadCA(ctx context.Context, deployment string) (map[string][]byte, error) {
 	name := regions.CAName(deployment)
 	var secret *corev1.Secret
@@ -233,7 +229,7 @@ func (s certificateStore) ReadCA(ctx context.Context, deployment string) (map[st
 	return secret.Data, nil
 }
 
-// KeepCA stores the certificate authority in this cluster; others keep it too.
+// KeepCA stores a copy of the CA in this cluster.
 func (s certificateStore) KeepCA(ctx context.Context, deployment string, content map[string][]byte) error {
 	name := regions.CAName(deployment)
 	home := certificateObject("Namespace", deployment, "", name, nil)

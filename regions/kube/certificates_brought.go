@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// brought returns the certificates that others than quorate keep in this cluster, without their keys; nil if they may not be read.
+// brought returns the certificates that quorate does not issue, without their keys, or nil if reading them is forbidden.
 func (s certificateStore) brought(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
 	if len(scope.CertificatesIssued) == 0 {
 		found, err := s.secretOfOthers(ctx, scope, regions.CertificatesName(scope.Deployment))
@@ -42,7 +42,6 @@ func (s certificateStore) brought(ctx context.Context, scope Scope) (*regions.Ce
 	return state, nil
 }
 
-// filledSecret is the name of the Secret that cert-manager fills.
 func filledSecret(scope Scope, file string) string {
 	if scope.CertificatesHandedOn {
 		return regions.FilledName(scope.Deployment, file)
@@ -50,13 +49,14 @@ func filledSecret(scope Scope, file string) string {
 	return regions.IssuedName(scope.Deployment, file)
 }
 
-// ofOthers is the part of a Secret that may leave this package.
+// ofOthers is the non-sensitive part of a TLS Secret, which may leave this package.
 type ofOthers struct {
-	certificates map[string]string // by the name of the file
-	badKeys      map[string]string // why a certificate has no key that fits, by its file without the extension
+	certificates map[string]string // by file name
+	badKeys      map[string]string // why a certificate has no valid key, by file name without extension
 }
 
-// secretOfOthers reads certificates, and whether each has its key. It is empty if there is no Secret, and nil if that may not be read.
+// secretOfOthers reads a Secret's certificates and validates their keys. The result is empty if the Secret does not exist, and nil if
+// reading it is forbidden.
 func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name string) (*ofOthers, error) {
 	found := &ofOthers{map[string]string{}, map[string]string{}}
 	err := s.read(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
@@ -72,21 +72,21 @@ func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name 
 			} else if len(key) == 0 {
 				found.badKeys[certificate] = "is missing"
 			} else if _, err := tls.X509KeyPair(content, key); err != nil {
-				found.badKeys[certificate] = "does not match the certificate, or is password-protected" // the cause could quote it
+				found.badKeys[certificate] = "does not match the certificate, or is password-protected" // err could quote the key
 			}
 		}
 		return err
 	})
 	switch {
 	case apierrors.IsForbidden(err):
-		return nil, nil // those who only plan need not see it
+		return nil, nil // planning does not require access to Secrets
 	case apierrors.IsNotFound(err):
 		return found, nil
 	}
 	return found, err
 }
 
-// BroughtCertificates returns the certificates that others than quorate keep in this cluster.
+// BroughtCertificates returns the certificates in this cluster that the user or cert-manager provides.
 func (s certificateStore) BroughtCertificates(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
 	found, err := s.brought(ctx, scope)
 	if found == nil && err == nil {
@@ -95,8 +95,8 @@ func (s certificateStore) BroughtCertificates(ctx context.Context, scope Scope) 
 	return found, err
 }
 
-// TellCertificates publishes the certificates that others give the replicas of this cluster. If cert-manager has an issuer
-// in each cluster, it is quorate that says which authorities to trust.
+// TellCertificates writes externally issued certificates to the ConfigMap. With cert-manager, it also writes the CA bundle to the Secret,
+// because each cluster may have its own issuer.
 func (s certificateStore) TellCertificates(ctx context.Context, scope Scope, given regions.CertificatesState) error {
 	name := regions.CertificatesName(scope.Deployment)
 	if len(scope.CertificatesIssued) > 0 {

@@ -15,12 +15,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// handedAnnotation is on a Secret that quorate fills from those of cert-manager: a digest of the certificates in it.
+// handedAnnotation holds a digest of the certificates in a Secret that quorate copies from cert-manager.
 const handedAnnotation = "quorate.dev/handed-on"
 
-// handedOn adds why the pods do not get the certificates that the ConfigMap names, if quorate gives them those of
-// cert-manager. What they mount is what they have: a run that ended while handing certificates on has not published them,
-// and before quorate handed them on, cert-manager renewed them by itself.
+// handedOn records in state whether the Secrets copied from cert-manager differ from the ConfigMap. The mounted Secrets are
+// authoritative: a run may have been interrupted before publishing, or cert-manager may have renewed them before quorate took over
+// distribution.
 func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regions.CertificatesState) error {
 	wanted, files := map[string]string{regions.CertificatesName(scope.Deployment): trustDigest(state.Trusted)}, map[string]string{}
 	for file, chain := range state.Chains {
@@ -34,14 +34,14 @@ func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regi
 		switch {
 		case apierrors.IsNotFound(err):
 			state.Unmounted = "Secret/" + name + " is missing"
-		case apierrors.IsForbidden(err): // those who only plan need not see it
+		case apierrors.IsForbidden(err): // planning does not require access to Secrets
 		case err != nil:
 			return err
 		case found != wanted[name]:
 			state.Unmounted = "the certificates in Secret/" + name + " differ from the certificates that quorate distributed to the " +
 				"replicas"
 			if files[name] == "" || scope.Certificates != CertificatesWhole {
-				continue // this look must not read keys
+				continue // this read level must not read keys
 			}
 			mounted, err := s.secretOfOthers(ctx, scope, name)
 			if err != nil {
@@ -61,8 +61,8 @@ func chainDigest(chain string) string {
 	return publicDigest(map[string]string{corev1.TLSCertKey: chain})
 }
 
-// HandOn gives the replicas of this cluster the certificates that cert-manager issued, and publishes them. The Secrets that
-// the pods mount keep the last complete pair until the next one is there.
+// HandOn copies the certificates that cert-manager issued to the Secrets that the pods mount, and publishes them. Those Secrets always
+// contain a complete key pair.
 func (s certificateStore) HandOn(ctx context.Context, scope Scope, given regions.CertificatesState) error {
 	for _, file := range slices.Sorted(maps.Keys(given.Chains)) {
 		content, err := s.filled(ctx, scope, file, given.Chains[file])
@@ -79,7 +79,7 @@ func (s certificateStore) HandOn(ctx context.Context, scope Scope, given regions
 	return s.TellCertificates(ctx, scope, given)
 }
 
-// filled returns the pair in a Secret of cert-manager, if it is still the one that was judged.
+// filled returns the key pair in a cert-manager Secret, provided that it still has the validated chain.
 func (s certificateStore) filled(ctx context.Context, scope Scope, file, chain string) (map[string]any, error) {
 	name := regions.FilledName(scope.Deployment, file)
 	var secret *corev1.Secret
@@ -91,21 +91,21 @@ func (s certificateStore) filled(ctx context.Context, scope Scope, file, chain s
 		return nil, err
 	}
 	certificate, key := secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]
-	if _, err := tls.X509KeyPair(certificate, key); err != nil || string(certificate) != chain { // the cause could quote the key
+	if _, err := tls.X509KeyPair(certificate, key); err != nil || string(certificate) != chain { // err could quote the key
 		return nil, fmt.Errorf("the certificate in Secret/%s changed during validation. Re-run the command", name)
 	}
 	return map[string]any{
-		// it says who issued them, in case cert-manager fills this Secret again
+		// This identifies the issuer if cert-manager manages this Secret again later.
 		trustedFile:       base64.StdEncoding.EncodeToString(secret.Data[trustedFile]),
 		corev1.TLSCertKey: base64.StdEncoding.EncodeToString(certificate), corev1.TLSPrivateKeyKey: base64.StdEncoding.EncodeToString(key),
 	}, nil
 }
 
-// certificateName is on a Secret that cert-manager fills: the name of the Certificate (cert-manager, CertificateNameKey).
+// certificateName names the Certificate of a Secret that cert-manager manages (cert-manager, CertificateNameKey).
 const certificateName = "cert-manager.io/certificate-name"
 
-// EraseIssued deletes a Secret that cert-manager filled, or that quorate filled from one of those. Any other Secret stays,
-// and so does one that may not be deleted: why says so.
+// EraseIssued deletes a Secret that cert-manager wrote or that quorate copied from one. For any other Secret, or if deletion is
+// forbidden, it returns the reason why the Secret remains.
 func (s certificateStore) EraseIssued(ctx context.Context, scope Scope, name string) (why string, err error) {
 	var secret metav1.PartialObjectMetadata
 	err = s.metadata(ctx, scope, name, &secret)

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// TestHandedOnWithoutWord: a run that ended after it gave the pods a certificate, and before it published that, leaves
-// replicas that have the new one.
+// If a run is interrupted between distributing and publishing a certificate, the replicas have the new one.
 func TestHandedOnWithoutWord(t *testing.T) {
 	t.Parallel()
 	cluster, namespace := sandboxCluster(t)
@@ -44,8 +43,7 @@ func TestHandedOnWithoutWord(t *testing.T) {
 	}
 }
 
-// TestHandedOnWithAuthority: the Secret that pods mount says who issued what is in it. cert-manager leaves that as it is
-// once it fills that Secret itself.
+// The mounted Secret must name its issuer, because cert-manager keeps that entry if it manages the Secret again.
 func TestHandedOnWithAuthority(t *testing.T) {
 	t.Parallel()
 	cluster, namespace := sandboxCluster(t)

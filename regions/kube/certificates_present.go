@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// PresentCertificates returns the certificates that the pods of this cluster mount, with their keys; none if there is no
-// Secret. The caller puts them back there, and nowhere else.
+// PresentCertificates returns the certificates and keys in the Secret that this cluster's pods mount, or nil if it does not exist. The
+// caller must write the keys nowhere but back to that Secret.
 func (s certificateStore) PresentCertificates(ctx context.Context, scope Scope) ([]Certificate, error) {
 	name := regions.CertificatesName(scope.Deployment)
 	var secret *corev1.Secret

@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestMountedCertificates: a look at whether the pods get their certificates tells who filled the Secret, and what it lacks.
 func TestMountedCertificates(t *testing.T) {
 	t.Parallel()
 	cluster, namespace := sandboxCluster(t)

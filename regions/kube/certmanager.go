@@ -18,8 +18,7 @@ func certManager(resource string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{Group: certManagerGroup, Version: "v1", Resource: resource}
 }
 
-// requested adds how far cert-manager is with each certificate that it was asked for, according to the status of the
-// Certificate. It reads no key.
+// requested records in state the issuance status of each Certificate. It reads no keys.
 func (s certificateStore) requested(ctx context.Context, scope Scope, state *regions.CertificatesState) error {
 	issuing := map[string]string{}
 	state.Renewed = map[string]time.Time{}
@@ -35,7 +34,7 @@ func (s certificateStore) requested(ctx context.Context, scope Scope, state *reg
 		case apierrors.IsNotFound(err):
 			issuing[file] = "the Certificate does not exist yet"
 			continue
-		case apierrors.IsForbidden(err): // the Secrets tell what is there
+		case apierrors.IsForbidden(err): // fall back to the contents of the Secrets
 			return nil
 		case err != nil:
 			return err
@@ -54,8 +53,8 @@ func (s certificateStore) requested(ctx context.Context, scope Scope, state *reg
 	return nil
 }
 
-// notIssued returns why a Certificate is not ready in its present form (cert-manager, pkg/apis/certmanager/v1,
-// CertificateConditionReady); empty: it is.
+// notIssued returns why the current generation of a Certificate is not ready, or "" if it is (cert-manager, pkg/apis/certmanager/v1,
+// CertificateConditionReady).
 func notIssued(certificate *unstructured.Unstructured) string {
 	conditions, _, _ := unstructured.NestedSlice(certificate.Object, "status", "conditions")
 	for _, c := range conditions {
@@ -75,12 +74,11 @@ func notIssued(certificate *unstructured.Unstructured) string {
 	return "cert-manager has not processed the Certificate yet"
 }
 
-// resourceNamespace is where cert-manager looks for the Secrets of a ClusterIssuer, unless it was told otherwise
-// (--cluster-resource-namespace).
+// resourceNamespace is the default of cert-manager's --cluster-resource-namespace, which holds the Secrets of ClusterIssuers.
 const resourceNamespace = "cert-manager"
 
-// renewsItself returns the Certificate by which cert-manager renews the authority of the issuer, with a new key each time,
-// as it does by default; empty: there is none, or the issuer may not be read. Only a warning depends on it.
+// renewsItself returns the Certificate through which cert-manager renews the issuer's CA with a new key, as it does by default. It
+// returns "" if there is none or on errors, because only a warning depends on it.
 func (s certificateStore) renewsItself(ctx context.Context, scope Scope) string {
 	resource, namespace := "issuers", scope.Namespace
 	switch issuer := scope.CertificatesIssuer; {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What runs set out to change has a key of its own, so that an older quorate keeps it.
+// The changes have their own key, so that an older quorate preserves them.
 func TestChangesInTheRecord(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{
@@ -30,7 +30,7 @@ func TestChangesInTheRecord(t *testing.T) {
 	assert.Equal(t, kept["changes.json"], written["changes.json"])
 }
 
-// So have the notes on drills: a former quorate writes drills.json anew with the fields that it knows.
+// Drill notes have their own key, because an older quorate drops unknown fields from drills.json.
 func TestDrillNotesInTheRecord(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{

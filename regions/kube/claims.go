@@ -26,7 +26,7 @@ func claimState(claim *corev1.PersistentVolumeClaim) regions.ClaimState {
 	return state
 }
 
-// reclaims notes what becomes of the volumes whose claims are being deleted; nothing if volumes may not be read.
+// reclaims records the reclaim policy of each terminating PVC's PV, if PVs can be read.
 func (o observer) reclaims(ctx context.Context, claims []regions.ClaimState) error {
 	var names []string
 	for _, c := range claims {
@@ -43,8 +43,8 @@ func (o observer) reclaims(ctx context.Context, claims []regions.ClaimState) err
 	return err
 }
 
-// volumes reads volumes by their names, all at once. A volume that is gone or may not be read is nil; unread tells whether
-// some may not be read, since volumes belong to no namespace.
+// volumes reads PVs concurrently. A PV that is missing or forbidden maps to nil. PVs are cluster-scoped, so namespaced credentials often
+// cannot read them.
 func (o observer) volumes(ctx context.Context, names []string) (volumes map[string]*corev1.PersistentVolume, unread bool, err error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	found, tasks := make([]*corev1.PersistentVolume, len(names)), make([]func() error, len(names))
@@ -53,7 +53,7 @@ func (o observer) volumes(ctx context.Context, names []string) (volumes map[stri
 		tasks[i] = func() error {
 			err := o.read(ctx, "get PersistentVolume/"+name, func(ctx context.Context) error {
 				volume, err := o.clientset.CoreV1().PersistentVolumes().Get(ctx, name, metav1.GetOptions{})
-				if err == nil { // otherwise it is not nil, but empty
+				if err == nil { // on errors, Get returns an empty object instead of nil
 					found[i] = volume
 				}
 				return err

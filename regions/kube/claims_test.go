@@ -8,7 +8,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// What is being deleted can be told from what stays: claims, the namespace, and nodes, which take no pods any more.
 func TestAssembleTellsWhatGoes(t *testing.T) {
 	t.Parallel()
 	now := metav1.NewTime(time.Unix(1, 0))

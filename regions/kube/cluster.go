@@ -6,12 +6,12 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Cluster is one Kubernetes cluster. Its methods may be called concurrently. None of them are its own: each subject is a
-// small type in files of its own, and a new capability is a new subject.
+// Cluster is the client for one Kubernetes cluster, and is safe for concurrent use. All its methods are promoted from small embedded
+// types, one per subject. Add a new capability as a new embedded type.
 type Cluster struct {
 	*connection
 
-	// Look.
+	// Reading.
 	basics
 	objects
 	observer
@@ -20,9 +20,9 @@ type Cluster struct {
 	accessReviews
 	clusterDNS
 	kubelets
-	// Compare.
+	// Diffing.
 	comparison
-	// Write.
+	// Writing.
 	writer
 	statefulSets
 	removals
@@ -34,22 +34,21 @@ type Cluster struct {
 	evictions
 	credentialStore
 	certificateStore
-	// Run commands in pods, and connect to them.
+	// Exec and port forwarding.
 	commands
 	*tunnels
 	probeJobs
-	// Break things.
+	// Fault injection.
 	faults
-	// Follow.
+	// Watching.
 	watcher
 }
 
-// newCluster returns a cluster without its clients.
+// newCluster returns a Cluster whose clients are not initialised yet; see initClients.
 func newCluster(config *rest.Config, name string, opts Options) *Cluster {
 	return clusterOver(newConnection(config, name, opts))
 }
 
-// clusterOver returns everything that can be asked over a connection.
 func clusterOver(c *connection) *Cluster {
 	objects := objects{c}
 	basics, workloads := basics{c}, workloads{c}

@@ -11,24 +11,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// compareConcurrency limits how many objects are compared at once in one cluster. Most of the time goes into round trips,
-// so it is more than an overlay has. There is a limit all the same: an API server queues what it cannot serve at once, and
-// refuses requests when its queues are full (priority and fairness: 429).
+// compareConcurrency limits concurrent comparisons in one cluster. Round trips dominate, so it exceeds the size of a typical overlay. A
+// limit is still needed, because API Priority and Fairness responds with 429 when its queues are full.
 const compareConcurrency = 128
 
-// comparison tells what applying objects would change, without changing anything.
+// comparison computes what an apply would change, without changing anything.
 type comparison struct {
 	objects
 	masker masker
 }
 
-// Compare asks the cluster what each object is now and what applying it as
-// ManagerQuorate would make of it, by a server-side dry run, in the order given. Nothing
-// is changed. Objects that name no namespace are looked for in the scope's. Of a
-// StatefulSet that exists, replicas and partition stay as they are (ManagerRollout steps
-// them); its dry run has the live sizes and classes of volumes, which the API server lets nobody change, and After has the
-// desired ones. A refusal is part of the answer; an error means that there is no
-// answer: Unreachable, Forbidden to read, or several of them.
+// Compare returns, in the given order, each object's live state and the result of a server-side dry-run apply as ManagerQuorate. Objects
+// without a namespace default to the scope's.
+//
+// An existing StatefulSet keeps its replicas and partition, which ManagerRollout owns. Its dry run uses the live volume sizes and
+// StorageClasses, which are immutable, while After has the desired ones.
+//
+// A rejected dry run is part of the result. An error means that there is no result: Unreachable, Forbidden, or several of them.
 func (c comparison) Compare(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
 	return c.compareAll(ctx, scope, objects, func(ctx context.Context, t target) (regions.ObjectState, error) {
 		return c.compare(ctx, t, scope.TakeFrom)
@@ -43,7 +42,7 @@ func (c comparison) compareAll(
 	var group errgroup.Group
 	group.SetLimit(compareConcurrency)
 	for i, object := range objects {
-		// One after the other: the first discovery serves all, and a dead cluster is asked once.
+		// Resolve sequentially, so that discovery runs once and an unreachable cluster is tried once.
 		t, err := c.target(ctx, object, scope.Namespace)
 		if meta.IsNoMatchError(err) {
 			states[i] = c.unknownKind(t)
@@ -73,10 +72,10 @@ func (c comparison) unknownKind(t target) regions.ObjectState {
 	}
 }
 
-// compareTries is how often an object is compared while others write it.
+// compareTries limits how often an object is compared again after a concurrent write.
 const compareTries = 3
 
-// compare reads an object and has its dry run made. If somebody wrote in between, that would look like a change of the apply.
+// compare reads an object and dry-runs its apply. It retries after a write in between, which would appear as part of the diff.
 func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (state regions.ObjectState, err error) {
 	for try, moved := 0, true; try < compareTries && moved && err == nil; try++ {
 		var live *unstructured.Unstructured
@@ -87,7 +86,7 @@ func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (s
 	return state, err
 }
 
-// compareWith also reports whether the dry run found another version of the object than the given one (nil: none).
+// compareWith also reports whether the dry run saw a different version than live, which is nil for a missing object.
 func (c comparison) compareWith(
 	ctx context.Context, t target, live *unstructured.Unstructured, takeFrom []string,
 ) (state regions.ObjectState, moved bool, err error) {
@@ -119,14 +118,14 @@ func (c comparison) compareWith(
 		after = withVolumesOf(withRolloutOf(after, live), t.object)
 	}
 	state.After = c.presentable(after)
-	if t.ref.Kind != "Namespace" { // no fields of a Namespace are taken, see EnsureNamespace
+	if t.ref.Kind != "Namespace" { // quorate takes over no fields of a Namespace; see EnsureNamespace
 		state.Shared = withFormerOwners(slices.Concat(state.Shared, sharedWith(after)), live, takeFrom)
 	}
 	return state, moved, nil
 }
 
-// withVolumesOf returns a StatefulSet whose volume templates have the sizes and classes of another (nil: there is none). Any other object
-// stays as it is.
+// withVolumesOf returns a StatefulSet with the volume sizes and StorageClasses of other. If other is nil or the object is of another
+// kind, it returns the object unchanged.
 func withVolumesOf(object, other *unstructured.Unstructured) *unstructured.Unstructured {
 	if other == nil || !isStatefulSet(object) {
 		return object
@@ -134,7 +133,7 @@ func withVolumesOf(object, other *unstructured.Unstructured) *unstructured.Unstr
 	return &unstructured.Unstructured{Object: regions.WithVolumes(object.Object, regions.VolumesOf(other.Object))}
 }
 
-// presentable returns an object as it may be shown and compared.
+// presentable removes server-managed fields and masks Secret values, for display and diffing.
 func (c comparison) presentable(object *unstructured.Unstructured) map[string]any {
 	return c.masker.masked(stripped(object))
 }

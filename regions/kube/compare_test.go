@@ -24,7 +24,6 @@ func compareOne(t *testing.T, c *Cluster, namespace string, object map[string]an
 	return states[0]
 }
 
-// undated returns conflicts without their times, which must be there.
 func undated(t *testing.T, conflicts []regions.FieldConflict) []regions.FieldConflict {
 	t.Helper()
 	out := slices.Clone(conflicts)
@@ -92,8 +91,8 @@ func TestCompareBesideKubectl(t *testing.T) {
 	}
 }
 
-// An atomic field written without its defaults (fieldRef, volumeClaimTemplates) conflicts with a manager that wrote it with
-// them, though the result is the same.
+// An atomic field written without its defaults (fieldRef, volumeClaimTemplates) conflicts with a manager that wrote them, although the
+// result is the same.
 func TestCompareTellsOwnershipFromConflict(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -106,7 +105,7 @@ func TestCompareTellsOwnershipFromConflict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, stripped(live).Object, "importer", true) // with every default spelt out
+	applyAs(t, c, stripped(live).Object, "importer", true) // includes all defaults
 	s := compareOne(t, c, namespace, database(namespace, 0))
 	if !slices.Contains(s.Shared, "importer") || len(s.Conflicts) != 0 {
 		t.Errorf("shared %v, conflicts %v; want importer to share, and no conflict", s.Shared, s.Conflicts)
@@ -233,7 +232,7 @@ func TestCompareWithoutRights(t *testing.T) {
 	}
 }
 
-// A base may bring a CustomResourceDefinition and objects of it.
+// A kustomize base may contain both a CustomResourceDefinition and its custom resources.
 func TestKindsAppliedSinceDiscovery(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

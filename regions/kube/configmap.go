@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// systemNamespace is where a cluster's own DNS runs.
+// systemNamespace is the namespace of the cluster DNS.
 const systemNamespace = "kube-system"
 
-// clusterDNSService is the name of the Service of a cluster's DNS, whichever program that is (kubernetes.io, "DNS for
-// Services and Pods").
+// clusterDNSService is the name of the cluster DNS Service, regardless of the implementation (kubernetes.io, "DNS for Services and
+// Pods").
 const clusterDNSService = "kube-dns"
 
-// ConfigMap is a ConfigMap of others, as it was read, to be changed in a few places.
+// ConfigMap is a snapshot of a ConfigMap that quorate does not own, for read-modify-write updates.
 type ConfigMap struct {
 	Namespace, Name   string
 	Exists            bool
@@ -32,20 +32,20 @@ type ConfigMap struct {
 // String returns kind, namespace and name.
 func (m ConfigMap) String() string { return "ConfigMap " + m.Namespace + "/" + m.Name }
 
-// clusterDNS looks at the cluster's own DNS, and changes its configuration.
+// clusterDNS inspects and configures the cluster DNS.
 type clusterDNS struct{ *connection }
 
-// ReadSystemConfigMap reads a ConfigMap of kube-system; Exists is false if there is none.
+// ReadSystemConfigMap reads a ConfigMap in kube-system. Exists is false if it does not exist.
 func (d clusterDNS) ReadSystemConfigMap(ctx context.Context, name string) (ConfigMap, error) {
 	return d.ReadConfigMap(ctx, systemNamespace, name)
 }
 
-// ReadOperatorConfigMap reads the configuration that OpenShift's DNS operator writes for its CoreDNS; Exists is false if there is none.
+// ReadOperatorConfigMap reads the CoreDNS configuration that OpenShift's DNS operator writes. Exists is false if it does not exist.
 func (d clusterDNS) ReadOperatorConfigMap(ctx context.Context) (ConfigMap, error) {
 	return d.ReadConfigMap(ctx, "openshift-dns", "dns-default")
 }
 
-// ReadConfigMap reads a ConfigMap; Exists is false if there is none.
+// ReadConfigMap reads a ConfigMap. Exists is false if it does not exist.
 func (d clusterDNS) ReadConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
 	out := ConfigMap{Namespace: namespace, Name: name}
 	err := d.read(ctx, "get ConfigMap/"+namespace+"/"+name, func(ctx context.Context) (err error) {
@@ -63,8 +63,8 @@ func (d clusterDNS) ReadConfigMap(ctx context.Context, namespace, name string) (
 	return out, nil
 }
 
-// WriteConfigMap gives a ConfigMap this data and these annotations; everything else stays as it was read. If somebody else
-// has written or made it since, the error is a Changed, and nothing is written.
+// WriteConfigMap replaces a ConfigMap's data and annotations, and preserves everything else. If the ConfigMap was modified or created
+// since it was read, it returns an ObjectChangedError.
 func (d clusterDNS) WriteConfigMap(ctx context.Context, m ConfigMap, data, annotations map[string]string) error {
 	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: m.Name}}
 	if m.read != nil {
@@ -88,8 +88,7 @@ func (d clusterDNS) WriteConfigMap(ctx context.Context, m ConfigMap, data, annot
 	return err
 }
 
-// DNSAddresses returns the addresses of the cluster's own DNS: those of its Service, and of the load balancers in front of
-// it; none if that Service does not exist.
+// DNSAddresses returns the IPs of the cluster DNS Service and its load balancers, or nil if the Service does not exist.
 func (d clusterDNS) DNSAddresses(ctx context.Context) ([]netip.Addr, error) {
 	var service *corev1.Service
 	err := d.read(ctx, "get Service/"+systemNamespace+"/"+clusterDNSService, func(ctx context.Context) (err error) {
@@ -110,7 +109,7 @@ func (d clusterDNS) DNSAddresses(ctx context.Context) ([]netip.Addr, error) {
 	var out []netip.Addr
 	seen := map[netip.Addr]bool{}
 	for _, text := range texts {
-		if ip, err := netip.ParseAddr(text); err == nil && !seen[ip] { // "None" and names of load balancers are no addresses
+		if ip, err := netip.ParseAddr(text); err == nil && !seen[ip] { // skips "None" and load balancers that have only a hostname
 			seen[ip] = true
 			out = append(out, ip)
 		}

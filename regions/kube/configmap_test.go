@@ -23,7 +23,7 @@ func fakeCluster(objects ...runtime.Object) (*Cluster, *fake.Clientset) {
 	return c, clientset
 }
 
-// TestWriteConfigMap: a write keeps what it was not asked to change, and gives up if somebody else has written.
+// A write preserves unrelated fields, and fails after a concurrent write.
 func TestWriteConfigMap(t *testing.T) {
 	t.Parallel()
 	was := &corev1.ConfigMap{

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fieldConflicts reads the field managers out of a refused server-side apply,
-// sorted. It is empty for a 409 of another kind, such as a changed resourceVersion.
+// fieldConflicts returns the sorted field conflicts of a rejected server-side apply. It returns nil for any other 409, such as a stale
+// resourceVersion.
 func fieldConflicts(err error) []regions.FieldConflict {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) || status.Status().Details == nil {
@@ -37,7 +37,7 @@ func sortByManager(conflicts []regions.FieldConflict) {
 	})
 }
 
-// dated adds to each conflict when its manager wrote the field.
+// dated adds to each conflict the time at which its manager wrote the field.
 func dated(conflicts []regions.FieldConflict, live *unstructured.Unstructured) []regions.FieldConflict {
 	out := slices.Clone(conflicts)
 	for i, conflict := range out {
@@ -51,8 +51,8 @@ func dated(conflicts []regions.FieldConflict, live *unstructured.Unstructured) [
 	return out
 }
 
-// conflictManager reads `conflict with "kubectl" using apps/v1 at …`
-// (apimachinery, managedfields/internal/conflict.go); text of another form is kept whole.
+// conflictManager parses `conflict with "kubectl" using apps/v1 at …` (apimachinery, managedfields/internal/conflict.go). It returns a
+// message in any other format unchanged.
 func conflictManager(message string) string {
 	rest, ok := strings.CutPrefix(message, "conflict with ")
 	if !ok {
@@ -69,10 +69,10 @@ func conflictManager(message string) string {
 	return manager
 }
 
-// sortConflicts separates conflicts over a value from those over ownership alone. The API server finds conflicts before it
-// fills in defaults, so an atomic field written without its defaults conflicts even if it would come out unchanged: forced,
-// the result of a forced dry run, shows which do. A value that quorate owns as well, and that its other owner is to give
-// up, is no conflict either. A field that cannot be found counts as a real conflict.
+// sortConflicts separates conflicts over a value from conflicts over ownership only. The API server detects conflicts before defaulting,
+// so an atomic field written without its defaults conflicts even if its value would not change; forced, the result of a forced dry run,
+// reveals these. A field that quorate co-owns with a one-time writer is also an ownership conflict. A field that cannot be found counts
+// as a value conflict.
 func sortConflicts(
 	conflicts []regions.FieldConflict, live, forced *unstructured.Unstructured,
 ) (valued []regions.FieldConflict, shared []string) {
@@ -89,7 +89,7 @@ func sortConflicts(
 	return valued, slices.Compact(shared)
 }
 
-// conflict gives a 409 its type: fields of other managers, or a state that has moved on.
+// conflict converts a 409 to a Conflict or, for a failed precondition, to an ObjectChangedError.
 func (c *connection) conflict(ref regions.ObjectRef, err error) error {
 	var lost *Unreachable
 	switch {

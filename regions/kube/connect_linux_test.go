@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// TestASilentRegionIsGivenUp: a connection whose packets nobody answers is given up by its own limit, long before the request's.
+// The connect timeout applies long before the request timeout.
 func TestASilentRegionIsGivenUp(t *testing.T) {
 	opts := Options{RequestTimeout: time.Hour, ConnectTimeout: 50 * time.Millisecond}.withDefaults()
 	c := newCluster(&rest.Config{Host: "http://" + silent(t)}, "eu", opts)
@@ -24,7 +24,7 @@ func TestASilentRegionIsGivenUp(t *testing.T) {
 	}
 }
 
-// silent returns an address on this machine where the kernel drops requests for a connection: as many are waiting as may.
+// silent returns a loopback address whose accept queue is full, so that the kernel drops SYNs.
 func silent(t *testing.T) string {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
@@ -40,7 +40,7 @@ func silent(t *testing.T) string {
 		t.Fatal(err)
 	}
 	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(name.(*syscall.SockaddrInet4).Port))
-	for { // until nobody is let in
+	for { // fill the accept queue
 		waiting, err := net.DialTimeout("tcp", address, 100*time.Millisecond)
 		if err != nil {
 			return address

@@ -14,10 +14,10 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// connection is the way to one API server. Every subject of a Cluster makes its requests over it.
+// connection holds the clients for one API server. All embedded types of a Cluster share it.
 type connection struct {
 	name      string
-	entry     *clientcmdapi.Cluster // of the kubeconfig, its paths absolute
+	entry     *clientcmdapi.Cluster // with absolute paths
 	config    *rest.Config
 	http      *http.Client
 	dial      singleDial
@@ -28,11 +28,11 @@ type connection struct {
 	timeout   time.Duration
 }
 
-// newConnection returns a connection without its clients.
+// newConnection returns a connection whose clients are not initialised yet.
 func newConnection(config *rest.Config, name string, opts Options) *connection {
 	log := opts.Logger.With("cluster", name)
-	config.QPS = -1    // the server's priority and fairness is the limit
-	config.Timeout = 0 // it would cut watches off; each request has its own deadline
+	config.QPS = -1    // rely on API Priority and Fairness
+	config.Timeout = 0 // a timeout would terminate watches; each request has its own deadline
 	if config.Dial == nil {
 		config.Dial = (&net.Dialer{Timeout: opts.ConnectTimeout}).DialContext
 	}
@@ -41,7 +41,7 @@ func newConnection(config *rest.Config, name string, opts Options) *connection {
 	return &connection{name: name, config: config, log: log, timeout: opts.RequestTimeout}
 }
 
-// makeClients builds all clients over one http.Client, hence one TCP connection.
+// makeClients builds all clients on one http.Client, so that they share a TCP connection.
 func (c *connection) makeClients() error {
 	var err error
 	if c.http, err = rest.HTTPClientFor(c.config); err != nil {
@@ -62,8 +62,8 @@ func (c *connection) makeClients() error {
 	return nil
 }
 
-// Name is the cluster's name in the topology.
+// Name returns the cluster's name in the topology.
 func (c *connection) Name() string { return c.name }
 
-// Clientset is the cluster's typed client, for adapters that keep watches of their own.
+// Clientset returns the typed client, for adapters that run their own watches.
 func (c *connection) Clientset() kubernetes.Interface { return c.clientset }

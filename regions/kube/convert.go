@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// assemble makes the pure state out of what was read, without record and Lease.
+// assemble converts the listed objects to a ClusterState, without the state ConfigMap and the Lease.
 func assemble(cluster string, scope Scope, f facts, l listing) regions.ClusterState {
 	state := regions.ClusterState{
 		Cluster: cluster, Region: scope.Region, ServerVersion: f.version, UID: f.uid, Sandbox: f.sandbox,
@@ -117,7 +117,7 @@ func setState(set *appsv1.StatefulSet, revisions []*appsv1.ControllerRevision) r
 	return state
 }
 
-// revisionsOf returns the set's own revisions, oldest first.
+// revisionsOf returns the StatefulSet's ControllerRevisions, oldest first.
 func revisionsOf(set *appsv1.StatefulSet, all []*appsv1.ControllerRevision) []regions.Revision {
 	var revisions []regions.Revision
 	for _, revision := range all {
@@ -129,9 +129,8 @@ func revisionsOf(set *appsv1.StatefulSet, all []*appsv1.ControllerRevision) []re
 	return revisions
 }
 
-// revisionTemplate returns the pod template of a StatefulSet's ControllerRevision, which is a patch
-// {"spec":{"template":{…,"$patch":"replace"}}} (kubernetes, stateful_set_utils.go getPatch); nil if it contains something
-// else.
+// revisionTemplate returns the pod template in a StatefulSet's ControllerRevision, or nil if the data is not a patch of the form
+// {"spec":{"template":{…,"$patch":"replace"}}} (kubernetes, stateful_set_utils.go getPatch).
 func revisionTemplate(raw []byte) map[string]any {
 	var patch struct {
 		Spec struct {
@@ -145,8 +144,8 @@ func revisionTemplate(raw []byte) map[string]any {
 	return patch.Spec.Template
 }
 
-// claimOfPools tells whether a claim belongs to one of the pools. If the pool's StatefulSet exists, its templates decide;
-// if it is gone, it may have had any template. sets are all of the namespace: a claim may belong to one that is not ours.
+// claimOfPools reports whether a PVC belongs to one of the pools. If the pool's StatefulSet exists, the PVC must match one of its
+// volumeClaimTemplates. Pass all StatefulSets of the namespace, because the PVC may belong to an unrelated one.
 func claimOfPools(claim string, pools []string, sets []*appsv1.StatefulSet) bool {
 	names := slices.Clone(pools)
 	for _, set := range sets {
@@ -173,7 +172,7 @@ func podState(pod *corev1.Pod, id regions.ReplicaID, container string, zones map
 	for _, condition := range pod.Status.Conditions {
 		switch at := condition.LastTransitionTime.Time; {
 		case condition.Type != corev1.PodReady && condition.Type != corev1.PodScheduled:
-		case condition.Status != corev1.ConditionTrue: // a pod that is not scheduled has no other
+		case condition.Status != corev1.ConditionTrue: // an unscheduled pod has no Ready condition
 			state.DownSince = at
 		case condition.Type == corev1.PodReady:
 			state.Ready, state.ReadySince = true, at
@@ -189,7 +188,7 @@ func podState(pod *corev1.Pod, id regions.ReplicaID, container string, zones map
 	return state
 }
 
-// databaseContainer returns the name if the pod has such a container, and the name of its first one if not.
+// databaseContainer returns name if the pod has such a container, and otherwise the name of its first container.
 func databaseContainer(pod *corev1.Pod, name string) string {
 	for _, container := range pod.Spec.Containers {
 		if container.Name == name {
@@ -216,8 +215,8 @@ func containerFacts(pod *corev1.Pod, name string) (image string, restarts int) {
 	return image, restarts
 }
 
-// waiting says what keeps a pod from running, beyond what passes by itself:
-// not scheduled, or a container that cannot start. Init containers come first, as they run first.
+// waiting returns why a pod is unschedulable or a container cannot start, init containers first. It ignores the transient reasons of a
+// normal start.
 func waiting(pod *corev1.Pod) (reason, message string) {
 	for _, condition := range pod.Status.Conditions {
 		if condition.Type == corev1.PodScheduled && condition.Status == corev1.ConditionFalse {

@@ -85,7 +85,6 @@ func TestConflictsBySort(t *testing.T) {
 	}
 }
 
-// Managers that own fields of a pod template are named, except quorate's own.
 func TestTemplateWriters(t *testing.T) {
 	at := metav1.NewTime(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	template := func(fields string) string { return `{"f:spec":{"f:template":` + fields + `}}` }
@@ -206,7 +205,7 @@ func TestClaimOfPools(t *testing.T) {
 	for claim, want := range map[string]bool{
 		"data-db-0": true, "data-db-12": true, "logs-db-0": false, "data-my-db-0": false, "db-0": false,
 		"data-db": false, "data-db-x": false, "any-gone-3": true, "-gone-3": false, "": false,
-		"data-not-gone-0": false, // of a set that is not ours
+		"data-not-gone-0": false, // belongs to an unrelated StatefulSet
 	} {
 		if got := claimOfPools(claim, []string{"db", "gone"}, sets); got != want {
 			t.Errorf("%q: %v", claim, got)

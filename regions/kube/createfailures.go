@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// lacking returns the StatefulSets that have fewer pods than they want.
 func lacking(state *regions.ClusterState) []*regions.StatefulSetState {
 	have := map[string]int{}
 	for _, pod := range state.Pods {
@@ -26,15 +25,14 @@ func lacking(state *regions.ClusterState) []*regions.StatefulSetState {
 	return out
 }
 
-// explain notes for each set why it lacks pods, if there is a reason for it.
 func explain(sets []*regions.StatefulSetState, reasons map[string]string) {
 	for _, set := range sets {
 		set.CreateFailure = reasons[set.Name]
 	}
 }
 
-// createFailures returns why StatefulSet controllers could not make pods, by StatefulSet. Only an event says so (such as a
-// quota, or Pod Security). The state does without them: if events may not be listed, there are none.
+// createFailures returns the latest FailedCreate event of each StatefulSet, the only evidence of causes such as a quota or Pod Security.
+// The result is empty if events cannot be listed.
 func (w workloads) createFailures(ctx context.Context, namespace string) map[string]string {
 	newest, out := map[string]time.Time{}, map[string]string{}
 	for _, event := range w.events(ctx, namespace, "involvedObject.kind=StatefulSet,reason=FailedCreate") {
@@ -47,7 +45,6 @@ func (w workloads) createFailures(ctx context.Context, namespace string) map[str
 	return out
 }
 
-// eventTime returns when an event last happened.
 func eventTime(event corev1.Event) time.Time {
 	if !event.LastTimestamp.IsZero() {
 		return event.LastTimestamp.Time
@@ -55,15 +52,15 @@ func eventTime(event corev1.Event) time.Time {
 	return event.EventTime.Time
 }
 
-// knownFailures are the failures that a watch knows of. Events are not watched: there are many, and they only matter while
-// pods are missing.
+// knownFailures caches FailedCreate events for a watch. Events are polled instead of watched, because they are numerous and only matter
+// while pods are missing.
 type knownFailures struct {
 	mu      sync.Mutex
 	wanted  bool
 	reasons map[string]string
 }
 
-// add puts the failures into a state, and notes whether they are wanted.
+// add copies the cached failures into state, and records whether any StatefulSet is missing pods.
 func (k *knownFailures) add(state *regions.ClusterState) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -72,7 +69,7 @@ func (k *knownFailures) add(state *regions.ClusterState) {
 	explain(sets, k.reasons)
 }
 
-// renew asks for the failures again if they are wanted, and tells whether they changed.
+// renew fetches the failures if pods are missing, and reports whether they changed.
 func (k *knownFailures) renew(ctx context.Context, ask func(context.Context) map[string]string) bool {
 	k.mu.Lock()
 	wanted := k.wanted

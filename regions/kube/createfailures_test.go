@@ -7,8 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// If a controller may not make a pod, its own reason explains that, in a fresh look and in a watch, and the dry run of its
-// StatefulSet warns beforehand.
+// Observe and Watch both report the controller's FailedCreate event, and the StatefulSet's dry run warns beforehand.
 func TestPodsThatMayNotBeMade(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

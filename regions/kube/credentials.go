@@ -19,22 +19,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// credentialsAnnotation contains, as JSON, what is known of each token in the Secret: see credentialNote.
+// credentialsAnnotation on the Secret holds the tokenMetadata of each cluster, as JSON.
 const credentialsAnnotation = "quorate.dev/credentials"
 
-// credentialNote is what the Secret's annotation says of the token for one cluster.
+// credentialNote describes the token for one cluster.
 type credentialNote struct {
 	Issued  time.Time `json:"issued"`
 	Expires time.Time `json:"expires"`
-	// Account is the UID of the ServiceAccount that the token is of.
+	// Account is the UID of the ServiceAccount that all clusters share.
 	Account string `json:"account"`
-	// Endpoint is the digest of the API server's address and certificate authority.
+	// Endpoint is the digest of the API server's address and CA.
 	Endpoint string `json:"endpoint"`
-	// Own is the UID of the ServiceAccount that the token is of, if only this cluster has a token of it. It is read from the token.
+	// Own is the UID of the per-cluster ServiceAccount, if the token belongs to one. It is read from the token.
 	Own string `json:"own,omitempty"`
 }
 
-// of returns the note with what the token itself says.
+// of sets Own from the token's claims.
 func (n credentialNote) of(token []byte) credentialNote {
 	if _, n.Own = accountOf(token); n.Own == n.Account {
 		n.Own = ""
@@ -42,8 +42,7 @@ func (n credentialNote) of(token []byte) credentialNote {
 	return n
 }
 
-// due returns why a credential is due, by the note alone: the other API server is reached in another way now, or less than
-// half of its lifetime is left.
+// due returns why the token must be reissued, or "": the API server's endpoint has changed, or less than half of the lifetime remains.
 func (n credentialNote) due(endpoint Endpoint, now time.Time) string {
 	left := n.Expires.Sub(now)
 	switch {
@@ -57,20 +56,20 @@ func (n credentialNote) due(endpoint Endpoint, now time.Time) string {
 	return ""
 }
 
-// credentials are the contents of one cluster's Secret: the way into each other cluster. They
-// stay within this package.
+// credentials is the content of one cluster's credentials Secret: a token and a kubeconfig entry for every other cluster. It never leaves
+// this package.
 type credentials struct {
-	resourceVersion string // empty: there is no Secret yet
-	ours            bool   // quorate wrote what is in the Secret, whoever put it back from a backup
+	resourceVersion string // empty if the Secret does not exist
+	ours            bool   // also true after a restore from a backup
 	notes           map[string]credentialNote
-	entries         map[string]*clientcmdapi.Cluster // of the kubeconfig
+	entries         map[string]*clientcmdapi.Cluster
 	tokens          map[string][]byte
 }
 
-// credentialStore issues the credentials with which name servers watch other clusters, and keeps them in a Secret.
+// credentialStore issues the tokens with which DNS servers watch other clusters, and stores them in a Secret.
 type credentialStore struct{ objects }
 
-// readCredentials reads the Secret; without one the credentials are empty.
+// readCredentials returns an empty set if the Secret does not exist.
 func (s credentialStore) readCredentials(ctx context.Context, scope Scope) (*credentials, error) {
 	secret, err := s.credentialsSecret(ctx, scope)
 	if err != nil {
@@ -79,7 +78,7 @@ func (s credentialStore) readCredentials(ctx context.Context, scope Scope) (*cre
 	return decodeCredentials(secret), nil
 }
 
-// credentialsSecret returns the Secret itself; if there is none, an empty one without a resourceVersion.
+// credentialsSecret returns an empty Secret without a resourceVersion if it does not exist.
 func (s credentialStore) credentialsSecret(ctx context.Context, scope Scope) (*corev1.Secret, error) {
 	name := regions.CredentialsName(scope.Deployment)
 	var secret *corev1.Secret
@@ -93,7 +92,7 @@ func (s credentialStore) credentialsSecret(ctx context.Context, scope Scope) (*c
 	return secret, err
 }
 
-// decodeCredentials takes from a Secret what can be used. The rest is as good as never issued, so it is no error: it is written anew.
+// decodeCredentials ignores invalid entries, so that they are treated as never issued and get rewritten.
 func decodeCredentials(secret *corev1.Secret) *credentials {
 	_, ours := secret.Annotations[credentialsAnnotation]
 	found := &credentials{
@@ -119,7 +118,7 @@ func (h *credentials) states(scope NameServerScope) []regions.Credential {
 	return statesOf(h.notes, scope, func(cluster string) string { return h.due(cluster, scope) })
 }
 
-// statesOf returns every credential that is noted or should be and, for clusters that are watched, whether it is due.
+// statesOf returns every credential that exists or should exist, with the renewal reason for watched clusters.
 func statesOf(notes map[string]credentialNote, scope NameServerScope, due func(cluster string) string) []regions.Credential {
 	var out []regions.Credential
 	for cluster := range scope.Watches {
@@ -140,7 +139,7 @@ func statesOf(notes map[string]credentialNote, scope NameServerScope, due func(c
 	return out
 }
 
-// due returns why a credential that was issued has to be issued again: a part of it is missing, or its note says so.
+// due returns why an issued credential must be reissued, or "". It also checks that the Secret's data is complete.
 func (h *credentials) due(cluster string, scope NameServerScope) string {
 	note := h.notes[cluster]
 	if h.tokens[cluster] == nil || h.entries[cluster] == nil {
@@ -152,8 +151,7 @@ func (h *credentials) due(cluster string, scope NameServerScope) string {
 	return note.due(scope.Watches[cluster], scope.Now())
 }
 
-// take replaces the credentials of the grants' clusters, and forgets those that are incomplete, or of clusters that are not
-// to be watched.
+// take stores the grants, and drops credentials that are incomplete or belong to clusters that are no longer watched.
 func (h *credentials) take(scope NameServerScope, grants []Grant) {
 	for _, g := range grants {
 		note := credentialNote{Issued: g.Issued.UTC(), Expires: g.Expires.UTC(), Account: g.Account, Endpoint: g.endpoint.digest()}
@@ -166,7 +164,7 @@ func (h *credentials) take(scope NameServerScope, grants []Grant) {
 	})
 }
 
-// object returns the Secret with exactly these credentials. The same credentials give the same bytes.
+// object encodes the credentials deterministically.
 func (h *credentials) object(scope Scope) (map[string]any, error) {
 	notes, err := json.Marshal(h.notes)
 	if err != nil {

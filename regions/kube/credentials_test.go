@@ -37,7 +37,6 @@ func grant(cluster string, lifetime time.Duration) Grant {
 	}
 }
 
-// stored returns the Secret as the API server would keep it.
 func stored(t interface{ Fatal(...any) }, kept *credentials) *corev1.Secret {
 	object, err := kept.object(Scope{Deployment: "bank", Namespace: "db"})
 	if err != nil {
@@ -107,8 +106,7 @@ func TestCredentialsDue(t *testing.T) {
 	}
 }
 
-// TestCredentialsRoundTrip: whatever is taken comes back whole, what is outside the topology is gone, and the same
-// credentials give the same bytes.
+// Grants survive encoding, unwatched clusters are dropped, and the encoding is deterministic.
 func TestCredentialsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		names := []string{"a", "b", "c", "d"}
@@ -173,7 +171,6 @@ func checkKubeconfig(r *rapid.T, secret *corev1.Secret, has map[string]bool) {
 	}
 }
 
-// TestGrantShowsNoToken: however a Grant is printed, its token does not come out.
 func TestGrantShowsNoToken(t *testing.T) {
 	g := grant("eu1", time.Hour)
 	encoded, err := json.Marshal([]any{g, &g})

@@ -13,16 +13,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Delete removes one object that fell out of the overlay, its dependants in the background. It looks at the object first
-// and deletes exactly what it saw: UID and resourceVersion are preconditions, and an object that keeps changing is looked
-// at again, a few times, before it is Changed. It is no error if an object does not exist, is being deleted already, or is
-// of a kind that the cluster no longer knows. If neither ManagerQuorate nor the name server manages a field of it any more,
-// it is NotOurs. StatefulSets, PersistentVolumeClaims and Namespaces are never deleted this way: Kept.
+// Delete deletes an object that is no longer in the overlay, with background propagation. It reads the object first and uses its UID and
+// resourceVersion as preconditions; after a few failed attempts it returns an ObjectChangedError. An object that is missing, terminating
+// or of a kind that is no longer served is not an error.
+//
+// It returns a NotManagedError if neither ManagerQuorate nor the DNS server manages any field of the object, and a ProtectedKindError for
+// StatefulSets, PVCs, PVs and Namespaces.
 func (w writer) Delete(ctx context.Context, ref regions.ObjectRef) error {
 	return w.DeleteOf(ctx, ref, "")
 }
 
-// DeleteOf is Delete for an object of a deployment: one that quorate made for another deployment is NotOurs too.
+// DeleteOf is like Delete, but also returns a NotManagedError for an object that quorate created for another deployment.
 func (w writer) DeleteOf(ctx context.Context, ref regions.ObjectRef, deployment string) error {
 	switch ref.Kind {
 	case "StatefulSet", "PersistentVolumeClaim", "PersistentVolume", "Namespace":
@@ -47,7 +48,6 @@ func (w writer) DeleteOf(ctx context.Context, ref regions.ObjectRef, deployment 
 	})
 }
 
-// deleteSeen deletes an object if it is still as it was seen.
 func (w writer) deleteSeen(ctx context.Context, t target, live *unstructured.Unstructured) error {
 	background, uid, version := metav1.DeletePropagationBackground, live.GetUID(), live.GetResourceVersion()
 	err := w.request(ctx, "delete "+t.ref.String(), func(ctx context.Context) error {
@@ -61,8 +61,8 @@ func (w writer) deleteSeen(ctx context.Context, t target, live *unstructured.Uns
 	return w.conflict(t.ref, err)
 }
 
-// locateOld is locate for an object that was applied long ago: its kind may be served in another version by now. If the
-// kind is not known any more, no object of it is left.
+// locateOld is like resolveRef, but falls back to another served version of the kind. known is false if the kind is no longer served, in
+// which case no such object exists.
 func (w writer) locateOld(ctx context.Context, ref regions.ObjectRef) (t target, known bool, err error) {
 	t, err = w.locate(ctx, ref)
 	if !meta.IsNoMatchError(err) {
@@ -85,8 +85,8 @@ func (w writer) locateOld(ctx context.Context, ref regions.ObjectRef) (t target,
 	return t, true, err
 }
 
-// servesOrLacks returns an error if it cannot be told whether an API group's version has a kind: discovery skips groups
-// whose own API server does not answer.
+// servesOrLacks returns an error if the group version's resources cannot be listed. Discovery silently skips groups whose aggregated API
+// server is down.
 func (w writer) servesOrLacks(ctx context.Context, apiVersion string) error {
 	err := w.read(ctx, "discover "+apiVersion, func(ctx context.Context) error {
 		_, err := w.clientset.Discovery().ServerResourcesForGroupVersionWithContext(ctx, apiVersion)

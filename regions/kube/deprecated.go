@@ -2,19 +2,19 @@ package kube
 
 import "context"
 
-// AuthorityScope is NameServerScope.
+// AuthorityScope is an alias of DNSServerScope.
 //
-// Deprecated: use NameServerScope.
+// Deprecated: Use [DNSServerScope].
 type AuthorityScope = NameServerScope
 
-// AuthorityPod is NameServerPod.
+// AuthorityPod is an alias of DNSServerPod.
 //
-// Deprecated: use NameServerPod.
+// Deprecated: Use [DNSServerPod].
 type AuthorityPod = NameServerPod
 
-// ReadyAuthorities is ReadyNameServers.
+// ReadyAuthorities calls ReadyDNSServers.
 //
-// Deprecated: use ReadyNameServers.
+// Deprecated: Use ReadyDNSServers.
 func (n nameServers) ReadyAuthorities(ctx context.Context, scope Scope) ([]NameServerPod, error) {
 	return n.ReadyNameServers(ctx, scope)
 }

@@ -23,12 +23,12 @@ import (
 // (https://kubernetes.io/docs/concepts/storage/storage-classes/#default-storageclass).
 const defaultClass = "storageclass.kubernetes.io/is-default-class"
 
-// Contexts lists the contexts of a kubeconfig, sorted. An empty path means the usual rules, as for
-// Open. Nothing is connected to.
+// Contexts returns the sorted context names of a kubeconfig, without connecting. An empty path selects the default loading rules, as in
+// Open.
 func Contexts(kubeconfig string) ([]string, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = kubeconfig
-	rules.MigrationRules = nil // they would write files
+	rules.MigrationRules = nil // migration would write files
 	rules.WarnIfAllMissing = false
 	raw, err := rules.Load()
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
@@ -43,14 +43,14 @@ func Contexts(kubeconfig string) ([]string, error) {
 	return slices.Sorted(maps.Keys(raw.Contexts)), nil
 }
 
-// inspector looks at what a cluster offers, and at what it has that quorate did not make.
+// inspector reads a cluster's capacity and configuration, and objects that quorate did not create.
 type inspector struct {
 	*connection
 	basics basics
 }
 
-// Discover looks at what a first topology needs to know about a cluster: its version, identity, nodes, StorageClasses and the
-// addresses of its pods. It only reads. What these credentials may not look at is part of the facts.
+// Discover reads what is needed to generate an initial topology: the cluster's version, UID, nodes, StorageClasses and pod addresses.
+// Resources that the credentials cannot read are listed in NotLooked.
 func (s inspector) Discover(ctx context.Context) (discover.Facts, error) {
 	out := discover.Facts{Context: s.name}
 	var seen facts
@@ -75,8 +75,8 @@ func (s inspector) Discover(ctx context.Context) (discover.Facts, error) {
 	return out, nil
 }
 
-// runningPods returns the pods of all namespaces; none if they cannot be listed, since a first topology can do without. An answer from
-// the server's cache is enough (resourceVersion 0), and spares clusters with many pods the work.
+// runningPods returns the pods of all namespaces, or nil on errors, because they are optional. It reads from the watch cache
+// (resourceVersion 0) to spare large clusters.
 func (s inspector) runningPods(ctx context.Context) []corev1.Pod {
 	var out []corev1.Pod
 	err := s.read(ctx, "list pods in all namespaces", func(ctx context.Context) error {
@@ -108,7 +108,7 @@ func (s inspector) classes(ctx context.Context, out *discover.Facts) ([]storagev
 	return items, err
 }
 
-// nodeFacts returns the nodes that take ordinary pods, by name: neither cordoned nor kept for the control plane.
+// nodeFacts returns the nodes that are neither cordoned nor tainted for the control plane, sorted by name.
 func nodeFacts(nodes []corev1.Node) []discover.Node {
 	var out []discover.Node
 	for _, n := range nodes {
@@ -124,8 +124,8 @@ func nodeFacts(nodes []corev1.Node) []discover.Node {
 	return out
 }
 
-// keepsForControlPlane recognises the taint of control plane nodes
-// (https://kubernetes.io/docs/reference/labels-annotations-taints/#node-role-kubernetes-io-control-plane-taint).
+// keepsForControlPlane follows
+// https://kubernetes.io/docs/reference/labels-annotations-taints/#node-role-kubernetes-io-control-plane-taint.
 func keepsForControlPlane(t corev1.Taint) bool {
 	return t.Key == "node-role.kubernetes.io/control-plane" && t.Effect != corev1.TaintEffectPreferNoSchedule
 }
@@ -143,8 +143,8 @@ func classFacts(classes []storagev1.StorageClass) []discover.Class {
 	return out
 }
 
-// Brief says why a cluster could not be looked at, in words that are the same at every try. The addresses and times of one
-// attempt are in the error itself.
+// Brief summarises why a cluster could not be read. Unlike the error itself, the text has no addresses or times, so it is stable across
+// retries.
 func Brief(err error) string {
 	var refused *Forbidden
 	var silent *Unreachable

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// answerer is an API server that knows some paths and refuses the rest; it keeps what was asked of it.
+// answerer serves fixed responses by path, responds with 403 to all other paths, and records the requests.
 type answerer struct {
 	answers map[string]any
 	mu      sync.Mutex
@@ -42,7 +42,6 @@ func (s *answerer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-// discovered asks such a server.
 func discovered(t *testing.T, s *answerer) (discover.Facts, error) {
 	t.Helper()
 	server := httptest.NewServer(s)
@@ -63,7 +62,6 @@ func discovered(t *testing.T, s *answerer) (discover.Facts, error) {
 	return opened(t, config).Discover(t.Context())
 }
 
-// opened returns the cluster of context prod.
 func opened(t *testing.T, config *clientcmdapi.Config) *Cluster {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kubeconfig")
@@ -148,7 +146,7 @@ func TestDiscoverSaysWhatItMayNotSee(t *testing.T) {
 	if err != nil || !slices.Equal(got.NotLooked, []string{discover.Nodes, discover.StorageClasses}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	s.answers = nil // not even who it is
+	s.answers = nil // even the version and the cluster UID are forbidden
 	if _, err := discovered(t, s); err == nil || Brief(err) != "access denied" {
 		t.Errorf("%v", err)
 	}

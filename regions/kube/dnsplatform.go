@@ -10,19 +10,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// DNSPlatform is what the nodes show of the platform that answers a cluster's pods.
+// DNSPlatform describes the managed platform that provides the cluster DNS.
 type DNSPlatform struct {
 	GKE       bool
-	Autopilot bool // GKE, and Google configures all of it
-	LocalDNS  bool // AKS LocalDNS runs on a node
+	Autopilot bool // GKE Autopilot, where Google manages the DNS configuration
+	LocalDNS  bool // AKS LocalDNS runs on at least one node
 	// EKSAutoMode is set if some or all nodes are EKS Auto Mode nodes, which run their own CoreDNS as a system service.
 	EKSAutoMode bool
 }
 
-// The marks of the platforms (cloud.google.com, "GKE labels"; learn.microsoft.com, "Use labels in an AKS cluster", reserved labels).
+// Node labels and names that identify a platform (cloud.google.com, "GKE labels"; learn.microsoft.com, "Use labels in an AKS cluster",
+// reserved labels).
 const (
 	gkeNodePoolLabel = "cloud.google.com/gke-nodepool"
-	autopilotNode    = "gk3-" // begins the names of Autopilot's nodes
+	autopilotNode    = "gk3-"
 	localDNSLabel    = "kubernetes.azure.com/localdns-state"
 )
 

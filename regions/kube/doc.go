@@ -1,25 +1,24 @@
-// Package kube speaks to Kubernetes API servers for quorate: it observes a
-// cluster, compares and applies objects by server-side apply, steps
-// StatefulSets, runs commands in pods, watches, and keeps the Lease and the
-// record of a deployment. It hands out the pure types of package regions, so that
-// neither the planner nor the engine ever sees client-go.
+// Package kube is quorate's adapter for the Kubernetes API. It observes and watches clusters, diffs and applies objects with server-side
+// apply, controls StatefulSet rollouts, runs commands in pods, and stores a deployment's Lease and state ConfigMap. It returns the plain
+// types of package regions, so the planner and the engine never import client-go.
 //
-// # Two field managers
+// Start with Cluster in cluster.go, which lists all capabilities, then read Open, Observe (observed_state.go), Compare
+// (manifest_compare.go) and sts_apply.go.
 //
-// Everything of an overlay is applied by the manager ManagerQuorate, except two fields of a StatefulSet, spec.replicas and
-// spec.updateStrategy.rollingUpdate.partition. ManagerRollout alone owns these, so that a run can step them without
-// touching anything else (server-side apply, KEP-555). If nobody sets a StatefulSet's replicas, it gets one pod at once, so
-// the split has an order: see InstallStatefulSet.
+// # Field managers
+//
+// ManagerQuorate applies all fields of an overlay except a StatefulSet's spec.replicas and spec.updateStrategy.rollingUpdate.partition.
+// Only ManagerRollout owns those, so a run can change them without touching anything else (server-side apply, KEP-555). Unowned replicas
+// default to 1, so ownership must be split in a specific order; see InstallStatefulSet.
 //
 // # Requests
 //
-// There is no client-side rate limit: the server's priority and fairness sets the limits. Every request except a watch and
-// an exec has a deadline. A failed server-side apply is repeated, since it is idempotent and client-go does not do so;
-// nothing else is. The first request to a cluster goes alone, so that the others can use its connection: if many began at
-// once, net/http would open one for each.
+// There is no client-side rate limit; API Priority and Fairness applies. Every request except a watch or an exec has a deadline.
+// Idempotent writes such as server-side applies are retried, which client-go does not do. The first request to a cluster is sent alone,
+// so that the others reuse its connection.
 //
 // # Errors
 //
-// Every error names the cluster and what was attempted. Unreachable, Forbidden,
-// Conflict, Changed, Held, LeaseLost, Kept and NotOurs are found by errors.As.
+// Every error names the cluster and the operation. Use errors.As to detect Unreachable, Forbidden, Conflict, ObjectChangedError,
+// LeaseHeldError, LeaseLost, FencedError, ProtectedKindError and NotManagedError.
 package kube

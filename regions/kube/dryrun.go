@@ -13,18 +13,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// dryRunResult is how a dry run ended; after is nil if it made no object.
+// dryRunResult is the outcome of a dry run. after is nil if the dry run returned no object.
 type dryRunResult struct {
 	after      *unstructured.Unstructured
 	conflicts  []regions.FieldConflict
 	shared     []string
 	clientSide string
 	rejected   string
-	unmade     bool // its namespace does not exist yet
+	unmade     bool
 }
 
-// dryRun applies an object as a manager, without effect: first without force and, if other managers conflict, with force as
-// well, to tell real conflicts from those over ownership alone.
+// dryRun dry-runs an apply. On conflicts it repeats the dry run with force, to distinguish value conflicts from ownership conflicts.
 func (o objects) dryRun(ctx context.Context, t target, object, live *unstructured.Unstructured, manager string) (dryRunResult, error) {
 	opts := metav1.ApplyOptions{FieldManager: manager, DryRun: []string{metav1.DryRunAll}}
 	after, err := o.patch(ctx, t, object, opts)
@@ -43,7 +42,7 @@ func (o objects) dryRun(ctx context.Context, t target, object, live *unstructure
 	return result, err
 }
 
-// judge turns the refusal of a dry run into a result. An error means that there was no answer.
+// judge converts a rejected dry run to a result. It returns an error only if the API server gave no verdict.
 func judge(ref regions.ObjectRef, after *unstructured.Unstructured, err error) (dryRunResult, error) {
 	switch {
 	case err == nil:
@@ -61,16 +60,14 @@ func judge(ref regions.ObjectRef, after *unstructured.Unstructured, err error) (
 	return dryRunResult{}, err
 }
 
-// missingNamespace recognises the 404 for an object whose namespace does not exist.
 func missingNamespace(err error) bool {
 	var status apierrors.APIStatus
 	return apierrors.IsNotFound(err) && errors.As(err, &status) &&
 		status.Status().Details != nil && status.Status().Details.Kind == "namespaces"
 }
 
-// refused recognises the answers by which the API server, or an admission webhook, says that the object cannot be like
-// this: 422 invalid or immutable, 400 malformed or denied, 403 denied, 409 and 404 for something that is in the way or
-// missing, 500 for a field that no schema declares.
+// refused reports whether the API server or an admission webhook rejected the object: 422 (invalid or immutable), 400 (malformed or
+// denied), 403 (denied), 409, 404, or 500 for a field that is not in the schema.
 func refused(err error) bool {
 	switch statusCode(err) {
 	case http.StatusUnprocessableEntity, http.StatusBadRequest, http.StatusForbidden,
@@ -82,7 +79,7 @@ func refused(err error) bool {
 	return false
 }
 
-// answer returns the API server's own sentence, without the long values in it.
+// answer returns the API server's message, with long values elided.
 func answer(err error) string {
 	if hidden, ok := errors.AsType[*redacted](err); ok {
 		return withoutValues(hidden.text)

@@ -12,22 +12,23 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// The pace of an election: what client-go's controllers use.
+// The election timing matches the defaults of client-go's controllers.
 const (
-	electionLease  = 15 * time.Second  // after which a leader that went away without a word is replaced
-	electionRenew  = 10 * time.Second  // how long a leader goes on trying to renew the Lease
-	electionRetry  = 2 * time.Second   // between two attempts
-	electionAsk    = electionRenew / 2 // bounds one attempt, so that one lost answer does not end a leader
-	electionJitter = 1.2               // varies the pause of those who do not lead, so that they do not all ask at once
+	electionLease  = 15 * time.Second  // until a crashed leader is replaced
+	electionRenew  = 10 * time.Second  // how long a leader retries a renewal
+	electionRetry  = 2 * time.Second   // between attempts
+	electionAsk    = electionRenew / 2 // per attempt, so that one lost response does not cost the leadership
+	electionJitter = 1.2               // spreads out the candidates' attempts
 )
 
-// Elect calls lead each time the holder becomes the leader by a Lease in this cluster, until ctx is done. The context of a
-// call ends when the holder no longer leads. A call has returned before the next one begins, before the Lease is given up
-// and before Elect returns. An election does not fence: a leader that stalls for longer than the Lease lasts does not know
-// that another one leads, so it must do no harm if two lead at once. heard is called whenever another holder leads.
+// Elect runs a Lease-based leader election until ctx is done, and calls lead each time holder becomes the leader. The context passed to
+// lead is cancelled when leadership is lost. Each call returns before the next begins, before the Lease is released and before Elect
+// returns. onNewLeader is called when another holder becomes the leader.
 //
-// It works like the election of client-go (package leaderelection), whose elector would bring the informers of all API
-// groups along. The fields of the Lease are the same, so either may stand by for the other.
+// There is no fencing: a leader that stalls for longer than the Lease duration can overlap with its successor, so lead must tolerate
+// that.
+//
+// The Lease is compatible with client-go's leaderelection package, which is not used because it imports the informers of all API groups.
 func (l leases) Elect(ctx context.Context, namespace, name, holder string, lead func(context.Context), heard func(leader string)) error {
 	e := &election{
 		leases: l, namespace: namespace, name: name, heard: heard,
@@ -49,17 +50,17 @@ func (l leases) Elect(ctx context.Context, namespace, name, holder string, lead 
 	}
 }
 
-// election is one holder's part in an election.
+// election is the state of one candidate.
 type election struct {
 	leases          leases
 	namespace, name string
 	request         LeaseRequest
 	heard           func(leader string)
 	trouble         trouble
-	leader          string // who led when the Lease was last seen
+	leader          string // the last observed holder
 }
 
-// win returns once the holder has the Lease, with the time from which it counts; false: ctx is done.
+// win blocks until the Lease is acquired, and returns when the successful request was sent. won is false if ctx is done first.
 func (e *election) win(ctx context.Context) (since time.Time, won bool) {
 	for ctx.Err() == nil {
 		since = time.Now()
@@ -77,7 +78,7 @@ func (e *election) win(ctx context.Context) (since time.Time, won bool) {
 	return time.Time{}, false
 }
 
-// lead lets the holder lead until the Lease is no longer its own or ctx is done, and then gives the Lease up.
+// lead runs lead until the Lease is lost or ctx is done, and then releases the Lease.
 func (e *election) lead(ctx context.Context, since time.Time, lead func(context.Context)) {
 	leading, end := context.WithCancel(ctx)
 	defer end()
@@ -89,14 +90,14 @@ func (e *election) lead(ctx context.Context, since time.Time, lead func(context.
 	if taken {
 		return
 	}
-	// If it cannot be given up, it runs out.
+	// If the release fails, the Lease expires.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), electionAsk)
 	defer cancel()
 	_ = e.leases.ReleaseLease(ctx, e.namespace, e.name, e.request.Holder, time.Now)
 }
 
-// keep renews the Lease. It returns when somebody else has taken it, when it could not be renewed in time, or when ctx is
-// done. Time is counted from when the last renewal was sent, since others may have seen it from then on.
+// keep renews the Lease until another holder takes it, the renew deadline passes, or ctx is done. The deadline counts from when the last
+// renewal was sent, because other candidates may have observed it from then on.
 func (e *election) keep(ctx context.Context, since time.Time) (taken bool) {
 	for {
 		pause(ctx, electionRetry)
@@ -111,7 +112,7 @@ func (e *election) keep(ctx context.Context, since time.Time) (taken bool) {
 	}
 }
 
-// renew tries until the Lease is renewed, somebody else has it, or ctx is done.
+// renew retries until the Lease is renewed, another holder has it, or ctx is done.
 func (e *election) renew(ctx context.Context) (since time.Time, err error) {
 	for err = ctx.Err(); ctx.Err() == nil; pause(ctx, electionRetry) {
 		since = time.Now()
@@ -125,8 +126,7 @@ func (e *election) renew(ctx context.Context) (since time.Time, err error) {
 	return since, err
 }
 
-// ask asks for the Lease once, and reports trouble. It is no trouble, but an ordinary part of an election, if another
-// holder has the Lease or was first, or if this one is ending.
+// ask makes one attempt and logs unexpected errors. A held Lease, a lost race and a cancelled ctx are expected.
 func (e *election) ask(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, electionAsk)
 	defer cancel()
@@ -148,8 +148,7 @@ func (e *election) ask(ctx context.Context) error {
 	return err
 }
 
-// trouble reports an error once, until it is gone or another one comes. If a server cannot be reached, the error stays the
-// same whatever was asked.
+// trouble logs an error once, until it clears or changes. Connection errors compare equal regardless of the request.
 type trouble struct {
 	said string
 	say  func(error)

@@ -16,7 +16,6 @@ import (
 	k8stesting "k8s.io/client-go/testing"
 )
 
-// candidate takes part in an election until it is ended.
 type candidate struct {
 	leads atomic.Bool
 	terms atomic.Int32
@@ -44,7 +43,7 @@ func stand(t *testing.T, cluster *Cluster, holder string) *candidate {
 	return c
 }
 
-// passed lets time pass, and everything happen that is due by then.
+// passed advances the synctest clock, and waits until all goroutines are blocked.
 func passed(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
@@ -55,7 +54,7 @@ func electionCluster() (*Cluster, *fake.Clientset) {
 	return clusterOver(&connection{name: "one", clientset: client, log: slog.New(slog.DiscardHandler)}), client
 }
 
-// theirs makes a Lease as an elector of client-go writes it.
+// theirs writes a Lease as client-go's leader election does.
 func theirs(t *testing.T, client *fake.Clientset, holder string, seconds int32, renewed time.Time) {
 	t.Helper()
 	transitions, stamp := int32(3), metav1.NewMicroTime(renewed)
@@ -83,7 +82,7 @@ func spec(t *testing.T, client *fake.Clientset) coordinationv1.LeaseSpec {
 	return lease.Spec
 }
 
-// A holder counts as alive for as long as its Lease changes, whatever the times in it say: its clock may be years off, either way.
+// A holder is alive as long as its Lease changes, regardless of the timestamps in it.
 func TestElectCountsChangesAndNotTheHoldersClock(t *testing.T) {
 	for name, off := range map[string]time.Duration{"late": -9000 * time.Hour, "early": 9000 * time.Hour} {
 		t.Run(name, func(t *testing.T) {
@@ -116,8 +115,7 @@ func TestElectCountsChangesAndNotTheHoldersClock(t *testing.T) {
 	}
 }
 
-// A Lease that an elector of client-go gives up is free at once, and so is one that we give up for such an elector: then it
-// has no holder.
+// A released Lease has no holder and is free immediately, whichever implementation released it.
 func TestElectGivesUpAndTakesOverAsClientGoDoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, client := electionCluster()
@@ -134,7 +132,7 @@ func TestElectGivesUpAndTakesOverAsClientGoDoes(t *testing.T) {
 	})
 }
 
-// A leader whose Lease somebody else took ends with the next renewal, and leads again once the Lease is free.
+// The leader steps down at its next renewal, and leads again once the Lease is free.
 func TestElectEndsWhenTheLeaseIsTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, client := electionCluster()
@@ -153,7 +151,7 @@ func TestElectEndsWhenTheLeaseIsTaken(t *testing.T) {
 	})
 }
 
-// If somebody removes a Lease, it is made anew, and nobody stops for that.
+// Leadership is not interrupted.
 func TestElectMakesARemovedLeaseAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, client := electionCluster()
@@ -170,7 +168,7 @@ func TestElectMakesARemovedLeaseAnew(t *testing.T) {
 	})
 }
 
-// A leader that cannot renew its Lease goes on for a while, and ends before anybody else may lead. One short failure does no harm.
+// A leader tolerates a short outage, but steps down before another candidate can take over.
 func TestElectEndsBeforeTheLeaseRunsOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, client := electionCluster()
@@ -200,7 +198,7 @@ func TestElectEndsBeforeTheLeaseRunsOut(t *testing.T) {
 	})
 }
 
-// An answer that never comes does not block a leader for longer than its Lease lasts, nor keep it from the next attempt.
+// A hanging request must not outlast the Lease or prevent the next attempt.
 func TestElectBoundsEachAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, _ := electionCluster()
@@ -209,7 +207,7 @@ func TestElectBoundsEachAttempt(t *testing.T) {
 			leases: cluster.leases, namespace: "bank", name: "writer", request: LeaseRequest{Holder: "us", Duration: electionLease},
 			trouble: trouble{say: func(error) {}},
 		}
-		first := &firstRequest{done: make(chan struct{})} // a request to this cluster that has no answer yet: all others wait for it
+		first := &firstRequest{done: make(chan struct{})} // a pending first request, which blocks all others
 		cluster.dial.first = first
 		begun := time.Now()
 		err := e.ask(t.Context())

@@ -18,11 +18,10 @@ import (
 	k8stesting "k8s.io/client-go/testing"
 )
 
-// One holder leads at a time; another one takes over when it gives up, and at once.
 func TestElect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clusterOver(&connection{name: "one", clientset: fake.NewClientset(), log: slog.New(slog.DiscardHandler)})
-		var a, b atomic.Bool // whether they lead; both may for a moment, since the Lease is given up before lead returns
+		var a, b atomic.Bool // whether each candidate is the leader
 		var heard sync.Map
 		run := func(holder string, leads *atomic.Bool) (end func()) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -73,7 +72,7 @@ func TestElect(t *testing.T) {
 	})
 }
 
-// An error that keeps an election from its Lease is logged once, and the election goes on trying.
+// The election keeps retrying, and succeeds once the error clears.
 func TestElectSaysWhatIsInTheWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
@@ -113,7 +112,7 @@ func TestElectSaysWhatIsInTheWay(t *testing.T) {
 	})
 }
 
-// A cluster that is lost is reported once, though the Lease is written and read in turns.
+// The errors of different requests count as the same failure.
 func TestElectLosesItsCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder

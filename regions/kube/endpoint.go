@@ -12,14 +12,14 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// Endpoint is how pods of other clusters reach an API server, and how they verify it. It contains no secret.
+// Endpoint is the address and CA with which pods in other clusters connect to an API server. It contains no secrets.
 type Endpoint struct {
 	Server        string // an https URL
-	TLSServerName string // the name in the certificate, if that is not the URL's host
+	TLSServerName string // set if the certificate's name differs from the URL's host
 	CA            []byte // PEM; never empty
 }
 
-// digest identifies the endpoint: "sha256:" and 16 hexadecimal digits.
+// digest returns "sha256:" and 16 hexadecimal digits that identify the endpoint.
 func (e Endpoint) digest() string {
 	const bytesShown = 8
 	encoded, _ := json.Marshal(e) // strings and bytes always marshal
@@ -27,21 +27,19 @@ func (e Endpoint) digest() string {
 	return "sha256:" + hex.EncodeToString(sum[:bytesShown])
 }
 
-// entry returns the kubeconfig's entry for this cluster's API server.
 func (e Endpoint) entry() *clientcmdapi.Cluster {
 	return &clientcmdapi.Cluster{Server: e.Server, TLSServerName: e.TLSServerName, CertificateAuthorityData: e.CA}
 }
 
-// endpointIn returns what an entry of the kubeconfig says.
 func endpointIn(entry *clientcmdapi.Cluster) Endpoint {
 	return Endpoint{Server: entry.Server, TLSServerName: entry.TLSServerName, CA: entry.CertificateAuthorityData}
 }
 
-// Endpoint returns how others reach this cluster's API server: at server or, if that is empty, at the kubeconfig's own
-// address. They verify it by the kubeconfig's certificate authority, which is read from its file if it is not inline. A
-// token is sent to the server, so a pod must be able to verify it: http, insecure-skip-tls-verify and a server without a
-// certificate authority are refused (the name server's image has no authority of its own). A proxy-url is only for the
-// operator, so server must then be given.
+// Endpoint returns the endpoint of this cluster's API server, at server or, if that is empty, at the kubeconfig's address. The CA comes
+// from the kubeconfig, inline or from its file.
+//
+// Pods send tokens to the endpoint and the DNS server image has no root CAs, so http, insecure-skip-tls-verify and a missing CA are
+// errors. Pods cannot use a proxy-url, so server is required if the kubeconfig has one.
 func (c *connection) Endpoint(server string) (Endpoint, error) {
 	endpoint, err := endpointOf(c.entry, server)
 	if err != nil {

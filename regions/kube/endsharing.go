@@ -10,9 +10,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// endSharing takes the fields that quorate has just applied out of the entries of other managers, as it was asked to:
-// otherwise the next new value of each would be a conflict with somebody who has set none. Fields that quorate does not
-// apply stay with their owners.
+// endSharing removes the fields that quorate just applied from the managedFields entries that opts selects. Otherwise the next change to
+// each field would conflict with its co-owner. Fields that quorate does not apply keep their owners, unless they are defaults.
 func (w writer) endSharing(ctx context.Context, t target, applied Applied, opts ApplyOptions) (Applied, error) {
 	chosen := func(e metav1.ManagedFieldsEntry) bool {
 		named := slices.Contains(opts.Force, e.Manager) && e.Subresource == "" && !isOurs(e) && !comesBack(e.Manager)
@@ -34,17 +33,17 @@ func (w writer) endSharing(ctx context.Context, t target, applied Applied, opts 
 	return Applied{ResourceVersion: after.GetResourceVersion(), Changed: true, after: after}, nil
 }
 
-// nobodys is for when no field is known to be a default.
+// nobodys is the isDefault predicate to use when the defaults are unknown.
 func nobodys(fieldpath.Path) bool { return false }
 
-// filledIn returns what the API server would make of the object if it did not exist yet: that shows what Kubernetes and
-// webhooks fill in by themselves. Whoever made the live object owns all of that too, though nobody asked for it. Nothing is
-// made. It is nil if this cannot be found out, for instance for a Service that asks for the address that it already has.
+// filledIn dry-runs the creation of the object, to learn which fields Kubernetes and webhooks default. The creator of the live object
+// owns those fields without having specified them. It returns nil if the dry run is rejected, for example for a Service whose cluster IP
+// is already allocated.
 func (w writer) filledIn(ctx context.Context, t target) (map[string]any, error) {
 	object := t.object.DeepCopy()
 	object.SetName("")
 	object.SetGenerateName("quorate-")
-	ctx, _ = collecting(ctx) // its warnings were shown with the plan
+	ctx, _ = collecting(ctx) // the plan already showed these warnings
 	var made *unstructured.Unstructured
 	err := w.repeated(ctx, "dry-run create "+t.ref.String(), func(ctx context.Context) (err error) {
 		made, err = t.client.Create(ctx, object, metav1.CreateOptions{FieldManager: ManagerQuorate, DryRun: []string{metav1.DryRunAll}})

@@ -10,8 +10,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// createdAs makes an object as kubectl apply, Helm or a tool that restores a backup does: its manager owns every field,
-// even those that Kubernetes fills in.
+// createdAs creates an object as kubectl, Helm or a restore tool does: the manager owns every field, including defaults.
 func createdAs(t *testing.T, c *Cluster, object map[string]any, manager string) {
 	t.Helper()
 	at, err := c.target(t.Context(), object, "")
@@ -23,7 +22,7 @@ func createdAs(t *testing.T, c *Cluster, object map[string]any, manager string) 
 	}
 }
 
-// changedSet returns a database() whose next version also changes what Kubernetes had filled in.
+// changedSet returns a test StatefulSet with a new image that also overrides defaulted fields.
 func changedSet(namespace string) map[string]any {
 	object := setImage(database(namespace, 0), "example.com/db:v2")
 	template := object["spec"].(map[string]any)["template"].(map[string]any)
@@ -34,8 +33,7 @@ func changedSet(namespace string) map[string]any {
 	return object
 }
 
-// Whoever made a StatefulSet, quorate alone owns it after the takeover: nothing of the next version conflicts. Fields that
-// quorate does not apply stay.
+// After the takeover, the next version has no conflicts. Fields that quorate does not apply keep their owner.
 func TestTakeOverOfAWholeSet(t *testing.T) {
 	t.Parallel()
 	for _, manager := range []string{"kubectl-client-side-apply", "velero-server", "kubectl"} {
@@ -80,8 +78,7 @@ func TestTakeOverOfAWholeSet(t *testing.T) {
 	}
 }
 
-// Every kind of object in an overlay is taken over whole, not only StatefulSets. An apply that was cut off before the
-// sharing ended is finished later.
+// A takeover that was interrupted after the apply is completed by the next one.
 func TestTakeOverOfEveryKind(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -91,7 +88,7 @@ func TestTakeOverOfEveryKind(t *testing.T) {
 			t.Fatal(err)
 		}
 		createdAs(t, c, object, "kubectl-client-side-apply")
-		err = c.onLatest(t.Context(), at, func(live *unstructured.Unstructured) error { // and no more: as if killed
+		err = c.onLatest(t.Context(), at, func(live *unstructured.Unstructured) error { // simulate a crash before removeCoOwners
 			_, err := c.applyOver(t.Context(), at, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true})
 			return err
 		})
@@ -117,7 +114,6 @@ func TestTakeOverOfEveryKind(t *testing.T) {
 	}
 }
 
-// ofManyKinds returns objects as an overlay may have them.
 func ofManyKinds(namespace string) []map[string]any {
 	object := func(version, kind string, more map[string]any) map[string]any {
 		more["apiVersion"], more["kind"] = version, kind
@@ -146,8 +142,7 @@ func ofManyKinds(namespace string) []map[string]any {
 	}
 }
 
-// Argo CD and Flux put back the values that they own: as long as they have the former value, the next one is refused. No
-// takeover changes that.
+// Argo CD and Flux revert the values that they own, so a change conflicts with them even after a takeover.
 func TestAppliersThatComeBackStay(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -169,7 +164,7 @@ func TestAppliersThatComeBackStay(t *testing.T) {
 	}
 }
 
-// A manager that is overwritten on request owns nothing else of the overlay either: the next change needs no flag.
+// A forced manager loses all of the overlay's fields, so the next change needs no flag.
 func TestForcedOnce(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -186,7 +181,7 @@ func TestForcedOnce(t *testing.T) {
 	}
 }
 
-// An upgrade right after somebody's kubectl apply of the same files works: fields that quorate owns too were not set to another value.
+// Fields that kubectl co-owns with the same value do not conflict.
 func TestNextVersionWithoutATakeoverBetween(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

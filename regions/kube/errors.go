@@ -10,11 +10,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Unreachable says that a cluster's API server gave no usable answer: refused
-// or lost connections, our own request timeout, DNS, TLS, 429, 502, 503 or 504, and for a read 500 too.
+// Unreachable is the error for an API server that gave no usable response: a refused or lost connection, the request timeout, a DNS or
+// TLS failure, 429, 502, 503, 504, or 500 for a read.
 type Unreachable struct {
 	Cluster string
-	Attempt string // what was attempted, such as "list pods"
+	Attempt string // the operation, such as "list pods"
 	Err     error
 }
 
@@ -25,16 +25,15 @@ func (e *Unreachable) Error() string {
 	return "cluster " + e.Cluster + " is unreachable: " + regions.OneLine(e.Reason())
 }
 
-// Reason is the error without the cluster's name. Whatever the server, a webhook or a credential helper said is in it unchanged.
+// Reason returns the message without the cluster's name. Text from the server, a webhook or a credential plugin is not sanitised.
 func (e *Unreachable) Reason() string { return fmt.Sprintf("%s: %v", e.Attempt, e.Err) }
 
 func (e *Unreachable) Unwrap() error { return e.Err }
 
-// UnreachableCluster names the cluster, for callers that know this error by its behaviour alone.
+// UnreachableCluster returns the cluster's name, for callers that match this error through an interface.
 func (e *Unreachable) UnreachableCluster() string { return e.Cluster }
 
-// Forbidden says that the cluster answered and refused these credentials (401, a
-// permission missing, or a credential helper that failed).
+// Forbidden is the error for rejected credentials: a 401, a missing RBAC permission, or a failed credential plugin.
 type Forbidden struct {
 	Cluster string
 	Attempt string
@@ -43,14 +42,14 @@ type Forbidden struct {
 
 func (e *Forbidden) Error() string { return "cluster " + e.Cluster + " " + regions.OneLine(e.Reason()) }
 
-// Reason is the error without the cluster's name.
+// Reason returns the message without the cluster's name.
 func (e *Forbidden) Reason() string {
 	return fmt.Sprintf("refused to %s: %v (check the credentials and the RBAC rules of this kubeconfig context)", e.Attempt, e.Err)
 }
 
 func (e *Forbidden) Unwrap() error { return e.Err }
 
-// Unnamed returns an error of a cluster for a sentence that has already named the cluster: it reads without the name, and wraps err.
+// Unnamed wraps err so that its message omits the cluster's name, for text that already names the cluster.
 func Unnamed(err error) error {
 	if e, ok := errors.AsType[interface {
 		error
@@ -61,7 +60,7 @@ func Unnamed(err error) error {
 	return err
 }
 
-// InSentence is Unnamed, as a part of a line for people.
+// InSentence is like WithoutClusterName, but also collapses the message to one line.
 func InSentence(err error) error { return unnamed{regions.OneLine(Unnamed(err).Error()), err} }
 
 type unnamed struct {
@@ -73,7 +72,7 @@ func (e unnamed) Error() string { return e.reason }
 
 func (e unnamed) Unwrap() error { return e.err }
 
-// failed is any other failure of an attempt.
+// failed is a failed request that is neither Unreachable nor Forbidden.
 type failed struct {
 	cluster string
 	attempt string
@@ -82,12 +81,12 @@ type failed struct {
 
 func (e failed) Error() string { return "cluster " + e.cluster + ": " + regions.OneLine(e.Reason()) }
 
-// Reason is the error without the cluster's name.
+// Reason returns the message without the cluster's name.
 func (e failed) Reason() string { return fmt.Sprintf("%s: %v", e.attempt, e.err) }
 
 func (e failed) Unwrap() error { return e.err }
 
-// Conflict says that other field managers own fields that were to be applied at another value, and that nothing was changed.
+// Conflict is the error for an apply that was rejected because other field managers own fields with different values.
 type Conflict struct {
 	Cluster string
 	Object  regions.ObjectRef
@@ -105,11 +104,10 @@ func (e *Conflict) Error() string {
 
 func (e *Conflict) Unwrap() error { return e.Err }
 
-// ErrChanged is what errors.Is finds in a Changed.
+// ErrChanged matches every ObjectChangedError with errors.Is.
 var ErrChanged = errors.New("the object has changed since quorate read it")
 
-// Changed says that a write was decided on a state that is no longer the
-// latest one (a failed resourceVersion or UID precondition): observe again, then decide again.
+// Changed reports a failed resourceVersion or UID precondition. The caller must read the object again and reconsider the write.
 type Changed struct {
 	Cluster string
 	Object  regions.ObjectRef
@@ -125,17 +123,17 @@ func (e *Changed) Unwrap() error { return e.Err }
 // Is makes errors.Is(err, ErrChanged) true.
 func (e *Changed) Is(target error) bool { return target == ErrChanged }
 
-// Held says that somebody else has the Lease.
+// Held reports that another holder has the Lease.
 type Held struct {
 	Cluster string
 	Lease   string // namespace/name
 	Holder  string
-	Info    string // host, command and start of the holder, for people
-	// Expires is when the Lease runs out by this process's clock, if the holder does not renew it.
+	Info    string // the holder's host, command and start time, for display
+	// Expires is when the Lease expires by the local clock, unless it is renewed.
 	Expires time.Time
 }
 
-// HeldBy names the holder, for callers that know this error by its behaviour alone.
+// HeldBy returns the holder, for callers that match this error through an interface.
 func (e *Held) HeldBy() string { return e.Holder }
 
 func (e *Held) Error() string {
@@ -147,11 +145,11 @@ func (e *Held) Error() string {
 		regions.InLine(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
 }
 
-// LeaseLost says that a Lease is not ours any more: another run took it, or somebody removed it.
+// LeaseLost is the error for a Lease that another run has taken, or that was released or deleted.
 type LeaseLost struct {
 	Cluster string
 	Lease   string
-	Holder  string // who has it now; empty: nobody
+	Holder  string // the current holder, if any
 }
 
 func (e *LeaseLost) Error() string {
@@ -162,7 +160,7 @@ func (e *LeaseLost) Error() string {
 		regions.InLine(e.Holder))
 }
 
-// Kept says that an object is of a kind that is never deleted this way, since data depends on it.
+// Kept reports that Delete refused an object because deleting its kind can destroy data.
 type Kept struct {
 	Cluster string
 	Object  regions.ObjectRef
@@ -173,12 +171,11 @@ func (e *Kept) Error() string {
 		"needed, delete it manually", e.Cluster, e.Object)
 }
 
-// NotOurs says that an object is not deleted since ManagerQuorate no longer manages any field
-// of it: others have taken it over.
+// NotOurs reports that an object was not deleted because ManagerQuorate no longer manages any of its fields.
 type NotOurs struct {
 	Cluster  string
 	Object   regions.ObjectRef
-	Managers []string // who manages it now, sorted; empty: nobody
+	Managers []string // the current field managers, sorted
 }
 
 func (e *NotOurs) Error() string {
@@ -187,5 +184,5 @@ func (e *NotOurs) Error() string {
 		cmp.Or(regions.OneLine(strings.Join(e.Managers, ", ")), "none"))
 }
 
-// ManagedBy names the managers, for callers that know this error by its behaviour alone.
+// ManagedBy returns the field managers, for callers that match this error through an interface.
 func (e *NotOurs) ManagedBy() []string { return e.Managers }

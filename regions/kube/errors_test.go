@@ -36,7 +36,6 @@ contexts:
 - {name: torn, context: {cluster: absent, user: u}}
 `
 
-// openAt opens a cluster whose API server is at an address.
 func openAt(t *testing.T, address string, opts Options) *Cluster {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "config")
@@ -76,7 +75,6 @@ func TestOpenNamesEveryProblem(t *testing.T) {
 	}
 }
 
-// status answers as an API server does, page as a proxy before it.
 func status(code int, reason metav1.StatusReason, message string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -93,7 +91,7 @@ func page(code int) http.HandlerFunc {
 	}
 }
 
-// serve is a plain HTTP server that does not complain about what handlers do.
+// serve starts a plain HTTP server with its error log discarded, and returns its URL.
 func serve(t *testing.T, handler http.Handler) string {
 	t.Helper()
 	server := httptest.NewUnstartedServer(handler)
@@ -161,7 +159,7 @@ func TestUnreachableBeforeAnyAnswer(t *testing.T) {
 	t.Parallel()
 	tls := httptest.NewUnstartedServer(http.NotFoundHandler())
 	tls.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
-	tls.StartTLS() // its certificate is signed by nobody we know
+	tls.StartTLS() // with an untrusted certificate
 	t.Cleanup(tls.Close)
 	for _, address := range []string{"https://127.0.0.1:1", tls.URL, "https://no-such-host.invalid"} {
 		c := openAt(t, address, Options{RequestTimeout: 5 * time.Second})
@@ -256,7 +254,7 @@ func TestClientGoIsQuiet(t *testing.T) {
 	}
 }
 
-// servingConfigMaps answers discovery as an API server that knows only ConfigMaps.
+// servingConfigMaps serves the discovery endpoints of an API server that has only ConfigMaps.
 func servingConfigMaps() *http.ServeMux {
 	mux := http.NewServeMux()
 	answer := func(pattern, body string) {
@@ -272,7 +270,7 @@ func servingConfigMaps() *http.ServeMux {
 	return mux
 }
 
-// The API server is real elsewhere; here it has to fail on command.
+// This uses a fake API server, because it must fail on demand.
 func TestApplyIsRepeated(t *testing.T) {
 	t.Parallel()
 	var patches atomic.Int32
@@ -309,8 +307,7 @@ func TestApplyIsRepeated(t *testing.T) {
 	}
 }
 
-// A record that was written while the answer was lost is read again, and not taken for a failure. A cluster that never
-// answers is a failure.
+// A write whose response was lost is detected by reading again. Repeated losses are an error.
 func TestRecordAfterALostAnswer(t *testing.T) {
 	t.Parallel()
 	for lost, fails := range map[int32]bool{1: false, mostLost: true} {

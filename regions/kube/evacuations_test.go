@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Evacuations and drills have keys of their own in the record, which are there only once there was one.
+// The keys only exist once there has been an evacuation or a drill.
 func TestEvacuationsInTheRecord(t *testing.T) {
 	t.Parallel()
-	// as commit 9edf4ca writes it
+	// As written by commit 9edf4ca.
 	former := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{\n \"use1\": \"uid\"\n}", "database.json": "{\n \"clusterID\": \"id\"\n}",
 	}

@@ -18,38 +18,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evictions makes the API server refuse evictions of a deployment's pods, by means of the PodDisruptionBudgets that are
-// there. A budget of its own would not do: if two budgets cover a pod, every eviction of it fails with an error of the
-// server.
+// evictions blocks evictions of a deployment's pods by updating the status of the existing PodDisruptionBudgets. An additional PDB would
+// not work, because evicting a pod that two PDBs cover fails with a server error.
 //
-// What it relies on, in the source of Kubernetes 1.37.2 (1.29 does the same):
+// This relies on the following behaviour of Kubernetes 1.29 and 1.37.2:
 //
-//   - An eviction is refused with 429 while status.disruptionsAllowed is 0. One that is allowed lowers it and names the pod in
-//     status.disruptedPods, in one write under the resourceVersion, and deletes the pod after that
-//     (pkg/registry/core/pod/storage/eviction.go, checkAndDecrement).
-//   - The disruption controller counts disruptionsAllowed anew whenever the budget or a pod changes. A pod that is named counts as not
-//     healthy, so that a healthy one that is named takes up one disruption. Two minutes after the time beside its name it is
-//     healthy again and no longer named, and gets an event "NotDeleted"
-//     (pkg/controller/disruption/disruption.go, DeletionTimeout and buildDisruptedPodMap).
-//   - Names alone would count only from the controller's next look, so disruptionsAllowed is lowered in the same write.
+//   - An eviction is rejected with 429 while status.disruptionsAllowed is 0. An allowed eviction decrements it and adds the pod to
+//     status.disruptedPods in one conditional write, and then deletes the pod (pkg/registry/core/pod/storage/eviction.go,
+//     checkAndDecrement).
+//   - The disruption controller recomputes disruptionsAllowed whenever the PDB or a pod changes, and counts pods in disruptedPods as
+//     unhealthy. It drops an entry two minutes after its timestamp, with a NotDeleted event (pkg/controller/disruption/disruption.go,
+//     DeletionTimeout and buildDisruptedPodMap).
+//   - Entries only take effect at the controller's next sync, so the same write also sets disruptionsAllowed to 0.
 //
-// The field managers tell who wrote a name: those that a run wrote are ManagerRollout's, and no others are ever taken out.
+// ManagerRollout owns the entries that a run adds, and no other entry is ever removed.
 type evictions struct {
 	*connection
-	// ahead is how far this machine's clock is ahead of the cluster's, which counts the two minutes.
+	// ahead is how far the local clock is ahead of the cluster's, in nanoseconds.
 	ahead *atomic.Int64
 }
 
-// clockSlack is how far apart two clocks may be before their difference counts.
 const clockSlack = 10 * time.Second
 
-// HoldEvictions has evictions of the deployment's pods refused for the next two minutes, and for longer if it is called
-// again. If no budget covers the pods, it does nothing. It returns the replicas whose eviction was allowed before, and
-// which do not terminate yet.
+// HoldEvictions blocks evictions of the deployment's pods for two minutes; call it again to extend the block. It does nothing if no PDB
+// covers the pods. It returns the replicas whose eviction was already allowed but that are not terminating yet.
 func (e evictions) HoldEvictions(ctx context.Context, scope Scope, now func() time.Time) (leaving []regions.ReplicaID, err error) {
 	err = e.eachBudget(ctx, scope, func(ctx context.Context, b budget) error {
 		for _, id := range b.leaving() {
-			if !slices.Contains(leaving, id) { // a budget that somebody else writes meanwhile is looked at again
+			if !slices.Contains(leaving, id) { // a PDB is visited again after a conflict
 				leaving = append(leaving, id)
 			}
 		}
@@ -58,7 +54,7 @@ func (e evictions) HoldEvictions(ctx context.Context, scope Scope, now func() ti
 	return leaving, err
 }
 
-// ReleaseEvictions ends what HoldEvictions began, in this process or another one.
+// ReleaseEvictions removes a block that any process set with BlockEvictions.
 func (e evictions) ReleaseEvictions(ctx context.Context, scope Scope) error {
 	return e.eachBudget(ctx, scope, func(ctx context.Context, b budget) error {
 		if !b.release() {
@@ -69,7 +65,7 @@ func (e evictions) ReleaseEvictions(ctx context.Context, scope Scope) error {
 	})
 }
 
-// refuse writes the names, and does so again with the right time if this machine's clock turns out to be off.
+// refuse writes the disruptedPods entries, and rewrites them with a corrected time if the local clock turns out to be skewed.
 func (e evictions) refuse(ctx context.Context, b budget, now func() time.Time) error {
 	for range 2 {
 		at := now().Add(-time.Duration(e.ahead.Load()))
@@ -88,7 +84,7 @@ func (e evictions) refuse(ctx context.Context, b budget, now func() time.Time) e
 	return nil
 }
 
-// eachBudget changes every budget that covers pods of the deployment. If somebody else writes one meanwhile, it begins again.
+// eachBudget calls change for every PDB that covers pods of the deployment, and starts over after a conflict.
 func (e evictions) eachBudget(ctx context.Context, scope Scope, change func(context.Context, budget) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 8}
 	var last error
@@ -117,7 +113,6 @@ func (e evictions) writeStatus(ctx context.Context, b *policyv1.PodDisruptionBud
 	return written, err
 }
 
-// budgets returns the budgets that cover pods of the deployment, as they are now.
 func (e evictions) budgets(ctx context.Context, scope Scope) ([]budget, error) {
 	var list *policyv1.PodDisruptionBudgetList
 	var pods *corev1.PodList
@@ -149,7 +144,7 @@ func (e evictions) budgets(ctx context.Context, scope Scope) ([]budget, error) {
 	return out, nil
 }
 
-// budget is a PodDisruptionBudget and the deployment's pods that it covers, without those that terminate.
+// budget is a PodDisruptionBudget with the non-terminating replicas that it selects.
 type budget struct {
 	*policyv1.PodDisruptionBudget
 	pods []regions.ReplicaID
@@ -158,7 +153,7 @@ type budget struct {
 func (b *budget) cover(pods []corev1.Pod, pools []string, cluster string) {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	if err != nil {
-		return // it covers none for the API server either
+		return // the API server also treats an invalid selector as matching nothing
 	}
 	for i := range pods {
 		id, ours := replicaOf(&pods[i], pools)
@@ -170,12 +165,12 @@ func (b *budget) cover(pods []corev1.Pod, pools []string, cluster string) {
 	slices.SortFunc(b.pods, func(a, c regions.ReplicaID) int { return strings.Compare(a.Pod(), c.Pod()) })
 }
 
-// refuse names as many pods as could be evicted if all were healthy, so that nothing changes if one becomes healthy later.
+// refuse marks as many pods as could be evicted if all were healthy, so that the block holds when a pod recovers.
 func (b budget) refuse(at time.Time) (named []string) {
 	b.release()
 	spare := max(int(b.Status.ExpectedPods), len(b.pods)) - int(b.Status.DesiredHealthy)
 	if b.Status.ObservedGeneration < b.Generation {
-		spare = len(b.pods) // the controller has yet to count by the newest spec
+		spare = len(b.pods) // the status does not reflect the latest spec yet
 	}
 	if b.Status.DisruptedPods == nil {
 		b.Status.DisruptedPods = map[string]metav1.Time{}
@@ -190,7 +185,7 @@ func (b budget) refuse(at time.Time) (named []string) {
 	return named
 }
 
-// release takes out the names that a run wrote; the controller then counts anew. It returns false if there are none.
+// release removes the disruptedPods entries that a run added, and reports whether there were any.
 func (b budget) release() bool {
 	before := len(b.Status.DisruptedPods)
 	for _, id := range b.pods {
@@ -201,7 +196,7 @@ func (b budget) release() bool {
 	return len(b.Status.DisruptedPods) < before
 }
 
-// leaving returns the replicas that the API server named because it allowed their eviction.
+// leaving returns the replicas that the API server added to disruptedPods when it allowed their eviction.
 func (b budget) leaving() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, id := range b.pods {

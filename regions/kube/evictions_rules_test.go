@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// budgetOf returns a budget over db-0 to db-2, of which it keeps this many healthy.
+// budgetOf returns a PDB that covers db-0 to db-2, with the given desiredHealthy.
 func budgetOf(healthy int32) budget {
 	b := budget{PodDisruptionBudget: &policyv1.PodDisruptionBudget{}}
 	b.Generation, b.Status.ObservedGeneration = 2, 2
@@ -26,7 +26,7 @@ func budgetOf(healthy int32) budget {
 	return b
 }
 
-// names puts pods in the status as somebody does.
+// names adds pods to status.disruptedPods as the given manager.
 func (b budget) names(t *testing.T, manager string, at time.Time, pods ...string) budget {
 	t.Helper()
 	after := b.copied()
@@ -42,7 +42,7 @@ func (b budget) names(t *testing.T, manager string, at time.Time, pods ...string
 
 func (b budget) copied() budget { return budget{b.DeepCopy(), b.pods} }
 
-// written returns the budget after somebody wrote its status; it notes who owns which field as an API server does.
+// written returns the PDB after a status update, with managedFields tracked as in the API server.
 func (b budget) written(t *testing.T, manager string, after budget) budget {
 	t.Helper()
 	kind := policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget")
@@ -67,12 +67,12 @@ func TestBudgetHoldsEvictionsOff(t *testing.T) {
 	before, now := time.Unix(1000, 0), time.Unix(1060, 0)
 	unseen, shrunk := budgetOf(2), budgetOf(2)
 	unseen.Generation++
-	shrunk.pods = shrunk.pods[1:] // db-0 is on its way back
+	shrunk.pods = shrunk.pods[1:] // db-0 is being recreated
 	for name, test := range map[string]struct {
 		budget  budget
-		want    []string // named afterwards
-		renewed []string // with the present time
-		left    []string // after a release
+		want    []string // disruptedPods after the block
+		renewed []string // entries with the current time
+		left    []string // disruptedPods after unblocking
 		leaving int
 	}{
 		"one disruption allowed":  {budgetOf(2), []string{"db-0"}, []string{"db-0"}, nil, 0},
@@ -107,7 +107,8 @@ func TestBudgetHoldsEvictionsOff(t *testing.T) {
 					t.Errorf("%s is named at %s", pod, at)
 				}
 			}
-			b = test.budget.written(t, ManagerRollout, b).names(t, "kube-controller-manager", now) // which changes no name
+			// a controller sync that changes no entry
+			b = test.budget.written(t, ManagerRollout, b).names(t, "kube-controller-manager", now)
 			if released := b.release(); released != (len(written) > 0) || !slices.Equal(b.named(), test.left) {
 				t.Errorf("released: %t; remaining: %v", released, b.named())
 			}
@@ -115,7 +116,6 @@ func TestBudgetHoldsEvictionsOff(t *testing.T) {
 	}
 }
 
-// A budget covers the pods that its selector matches: not those of others, nor those that terminate.
 func TestBudgetCovers(t *testing.T) {
 	t.Parallel()
 	pod := func(set, name, app string, terminating bool) corev1.Pod {

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// guardedDatabase is three replicas with a budget of one, of which one may be evicted.
+// guardedDatabase installs three replicas and a PDB with maxUnavailable 1.
 func guardedDatabase(t *testing.T) (*Cluster, Scope) {
 	t.Helper()
 	c, namespace := sandboxCluster(t)
@@ -45,7 +45,7 @@ func (c *Cluster) budget(t *testing.T, namespace string) *policyv1.PodDisruption
 	return b
 }
 
-// evict asks as a drain does; a dry run is decided as well.
+// evict uses the Eviction API, as a drain does. A dry run also checks the PDB.
 func (c *Cluster) evict(t *testing.T, namespace, pod string, dry bool) error {
 	t.Helper()
 	options := &metav1.DeleteOptions{}
@@ -57,8 +57,7 @@ func (c *Cluster) evict(t *testing.T, namespace, pod string, dry bool) error {
 	})
 }
 
-// Evictions are refused from that write on, and still after the controller has counted anew. Whatever the clock of this
-// machine says, the time is the cluster's.
+// The block takes effect immediately, survives the controller's next sync, and tolerates local clock skew.
 func TestHoldEvictions(t *testing.T) {
 	t.Parallel()
 	for name, off := range map[string]time.Duration{"right": 0, "ahead": 3 * time.Hour, "behind": -3 * time.Hour} {
@@ -66,7 +65,7 @@ func TestHoldEvictions(t *testing.T) {
 			t.Parallel()
 			c, scope := guardedDatabase(t)
 			now := func() time.Time { return time.Now().Add(off) }
-			for range 2 { // renewing it takes up no second disruption
+			for range 2 { // a renewal does not use a second disruption
 				if leaving, err := c.HoldEvictions(t.Context(), scope, now); err != nil || len(leaving) > 0 {
 					t.Fatalf("pods being evicted: %v: %v", leaving, err)
 				}
@@ -93,7 +92,7 @@ func TestHoldEvictions(t *testing.T) {
 	}
 }
 
-// What the API server noted of an eviction stays, and is reported.
+// A disruptedPods entry that the API server wrote is preserved and reported.
 func TestHoldKeepsRealEvictions(t *testing.T) {
 	t.Parallel()
 	c, scope := guardedDatabase(t)
@@ -117,7 +116,6 @@ func TestHoldKeepsRealEvictions(t *testing.T) {
 	}
 }
 
-// Without a budget there is no way to refuse evictions.
 func TestHoldEvictionsWithoutABudget(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

@@ -14,29 +14,28 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// outputLimit is how much of each output stream is kept, in bytes.
+// outputLimit applies to each output stream.
 const outputLimit = 1 << 20
 
-// ExecRequest is one command in one container. It is run as given, without a shell.
+// ExecRequest is a command to run in a container, without a shell.
 type ExecRequest struct {
 	Namespace, Pod, Container string
 	Argv                      []string
 }
 
-// ExecResult is what a command left behind.
+// ExecResult is the output and exit code of a command.
 type ExecResult struct {
 	Stdout, Stderr string
-	// ExitCode is -1 if the server said that the command failed, but not how.
+	// ExitCode is -1 if the server reported a failure without an exit code.
 	ExitCode  int
-	Truncated bool // more than 1 MiB came on one stream; the rest is dropped
+	Truncated bool // a stream exceeded 1 MiB, and the rest was dropped
 }
 
 // commands runs commands in containers.
 type commands struct{ *connection }
 
-// Exec runs a command in a container, over WebSocket (KEP-4006), or SPDY where the
-// server has no WebSocket. A command that ends with another code than 0 is a result;
-// an error means that it is unknown whether or how the command ended. The caller's ctx is the deadline.
+// Exec runs a command in a container over WebSocket (KEP-4006), falling back to SPDY. A non-zero exit code is a result; an error means
+// that the outcome is unknown. Only ctx limits the duration.
 func (c commands) Exec(ctx context.Context, request ExecRequest) (ExecResult, error) {
 	attempt := fmt.Sprintf("exec %s in pod %s/%s", strings.Join(request.Argv, " "), request.Namespace, request.Pod)
 	if len(request.Argv) == 0 {
@@ -60,7 +59,6 @@ func (c commands) Exec(ctx context.Context, request ExecRequest) (ExecResult, er
 	return result, nil
 }
 
-// executor connects the streams that the options name.
 func (c commands) executor(request ExecRequest, options corev1.PodExecOptions) (remotecommand.Executor, error) {
 	options.Container, options.Command = request.Container, request.Argv
 	location := c.clientset.CoreV1().RESTClient().Post().
@@ -80,7 +78,8 @@ func (c commands) executor(request ExecRequest, options corev1.PodExecOptions) (
 	})
 }
 
-// exitOf reads from the executor's error how a command ended. Some servers say so only in words, which are kept with the output.
+// exitOf extracts the exit code from an executor error. Some servers report a failure only as text, which is returned for appending to
+// stderr.
 func exitOf(err error) (code int, text string, ended bool) {
 	var exit utilexec.ExitError
 	switch {
@@ -97,16 +96,16 @@ func exitOf(err error) (code int, text string, ended bool) {
 	return 0, "", false
 }
 
-// limitedOutput keeps the first outputLimit bytes and drops the rest, so that a command that prints too much still ends.
+// limitedOutput keeps the first maxExecOutputBytes and discards the rest, so that a verbose command can still finish.
 type limitedOutput struct {
-	// kept is not embedded: its ReadFrom would let io.Copy bypass the limit.
+	// kept is not embedded, because its ReadFrom would let io.Copy bypass the limit.
 	kept      bytes.Buffer
 	truncated bool
 }
 
 func (b *limitedOutput) String() string { return b.kept.String() }
 
-// Write always takes all of p.
+// Write always reports that all of p was written.
 func (b *limitedOutput) Write(p []byte) (int, error) {
 	room := outputLimit - b.kept.Len()
 	if len(p) > room {

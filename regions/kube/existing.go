@@ -11,18 +11,17 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Existing is what a namespace has that may belong to a database, whoever made it.
+// Existing holds the objects of a namespace that may belong to a database, regardless of who created them.
 type Existing struct {
-	// Objects are StatefulSets, Services, budgets, ConfigMaps, ServiceAccounts, Roles, RoleBindings and
-	// autoscalers as the API server has them, without managed fields. Secrets are never read.
+	// Objects are the StatefulSets, Services, PDBs, ConfigMaps, ServiceAccounts, Roles, RoleBindings and HPAs, without managedFields.
+	// Secrets are never read.
 	Objects []map[string]any
 	// Pods are the namespace's pods, in the same form.
 	Pods []map[string]any
-	// Zones are the zones of the nodes by the node's name; empty if nodes may not be listed.
+	// Zones maps node names to availability zones. It is empty if listing nodes is forbidden.
 	Zones map[string]string
 }
 
-// existingKinds are the resources that Existing reads.
 func existingKinds() []schema.GroupVersionResource {
 	rbac := schema.GroupVersion{Group: "rbac.authorization.k8s.io", Version: "v1"}
 	core := schema.GroupVersion{Version: "v1"}
@@ -35,7 +34,7 @@ func existingKinds() []schema.GroupVersionResource {
 	}
 }
 
-// Existing reads a namespace, all kinds at once. Nothing is changed. The errors are Unreachable, Forbidden, or several.
+// Existing lists all relevant kinds in a namespace concurrently. The error is Unreachable, Forbidden, or several of them.
 func (s inspector) Existing(ctx context.Context, namespace string) (Existing, error) {
 	kinds := existingKinds()
 	parts := make([][]map[string]any, len(kinds))
@@ -58,7 +57,7 @@ func (s inspector) Existing(ctx context.Context, namespace string) (Existing, er
 	return out, err
 }
 
-// NetworkPolicies returns those of a namespace, whoever made them; none if they may not be listed.
+// NetworkPolicies returns all NetworkPolicies of a namespace, or nil if listing them is forbidden.
 func (s inspector) NetworkPolicies(ctx context.Context, namespace string) ([]map[string]any, error) {
 	kind := schema.GroupVersionResource{Group: "networking.k8s.io", Version: "v1", Resource: "networkpolicies"}
 	found, err := s.listAll(ctx, kind, namespace)
@@ -77,7 +76,7 @@ func (s inspector) CronJobs(ctx context.Context, namespace string) ([]map[string
 	return jobs, err
 }
 
-// listAll lists one kind in a namespace.
+// listAll lists one resource in a namespace, without managedFields.
 func (s inspector) listAll(ctx context.Context, kind schema.GroupVersionResource, namespace string) ([]map[string]any, error) {
 	var list *unstructured.UnstructuredList
 	err := s.read(ctx, "list "+kind.Resource+" in namespace "+namespace, func(ctx context.Context) (err error) {
@@ -95,7 +94,7 @@ func (s inspector) listAll(ctx context.Context, kind schema.GroupVersionResource
 	return out, nil
 }
 
-// readZones notes the zone of each node; none if nodes may not be listed.
+// readZones fills zones by node name. It adds nothing if listing nodes is forbidden.
 func (s inspector) readZones(ctx context.Context, zones map[string]string) error {
 	return s.read(ctx, "list nodes", func(ctx context.Context) error {
 		nodes, err := s.clientset.CoreV1().Nodes().List(ctx, metav1.ListOptions{})

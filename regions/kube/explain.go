@@ -20,8 +20,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// explain wraps the error of one attempt in the type that fits it. ctx is the caller's context: if the caller gave up, the
-// cluster is not to blame.
+// explain wraps a request's error in the matching error type. ctx is the caller's context: its expiry does not make the cluster
+// Unreachable.
 func (c *connection) explain(ctx context.Context, attempt string, err error) error {
 	var explained interface{ explained() }
 	switch {
@@ -38,7 +38,7 @@ func (c *connection) explain(ctx context.Context, attempt string, err error) err
 	}
 }
 
-// nameMissingIssuer adds the missing certificate to the error for an API server whose chain does not lead to a trusted CA.
+// nameMissingIssuer names the missing issuer if the API server's certificate chain does not lead to a trusted CA.
 func nameMissingIssuer(err error) error {
 	refused, ok := errors.AsType[*tls.CertificateVerificationError](err)
 	if !ok || !errors.As(err, new(x509.UnknownAuthorityError)) {
@@ -52,8 +52,8 @@ func nameMissingIssuer(err error) error {
 		"the issuer is an intermediate CA, you can instead configure the server to send it", err, issuer)
 }
 
-// explainRead is explain for a read, to which a 500 is no answer: an API server says that when its etcd has no leader. (To
-// a write it may be the answer of a webhook or of a schema.)
+// explainRead also treats a 500 as Unreachable, because the API server returns it when etcd has no leader. For a write, a 500 can be a
+// rejection by a webhook or the schema.
 func (c *connection) explainRead(ctx context.Context, attempt string, err error) error {
 	if statusCode(err) == http.StatusInternalServerError && !strings.Contains(err.Error(), "webhook") {
 		return &Unreachable{Cluster: c.name, Attempt: attempt, Err: err}
@@ -61,16 +61,16 @@ func (c *connection) explainRead(ctx context.Context, attempt string, err error)
 	return c.explain(ctx, attempt, err)
 }
 
-// givenUp tells whether the caller cancelled, or the caller's deadline has come. A dialler has a
-// timer of its own for that deadline, which may fire a moment before the context's.
+// givenUp reports whether ctx is cancelled or past its deadline. A dialer has its own timer for that deadline, which can fire just before
+// the context's.
 func givenUp(ctx context.Context) bool {
 	deadline, limited := ctx.Deadline()
 	return ctx.Err() != nil || limited && time.Until(deadline) <= 0
 }
 
-// gaveUp says that the caller, and not the cluster, ended an attempt, and by which deadline.
+// gaveUp returns the error for a request that the caller's context aborted, including the deadline.
 func (c *connection) gaveUp(ctx context.Context, attempt string, err error) error {
-	<-ctx.Done() // it is done, or about to be: see givenUp
+	<-ctx.Done() // returns promptly; see isContextExpired
 	deadline, limited := ctx.Deadline()
 	if !limited || errors.Is(ctx.Err(), context.Canceled) {
 		return failed{c.name, attempt, err}
@@ -86,16 +86,15 @@ func (c *connection) gaveUp(ctx context.Context, attempt string, err error) erro
 func (e *Unreachable) explained() {}
 func (e *Forbidden) explained()   {}
 
-// refusesCredentials recognises 401, a missing permission, and client-go's credential helpers, whose errors have no type
+// refusesCredentials recognises a 401, an RBAC denial, and the untyped errors of client-go's credential plugins
 // (plugin/pkg/client/auth/exec).
 func refusesCredentials(err error) bool {
 	return apierrors.IsUnauthorized(err) || lacksRight(err) ||
 		strings.Contains(err.Error(), "getting credentials:")
 }
 
-// lacksRight tells a missing permission from an admission plugin's 403 by the
-// authorizer's sentence: User "x" cannot patch resource "y", or cannot get path "/z"
-// (apiserver, endpoints/handlers/responsewriters/errors.go).
+// lacksRight distinguishes a missing permission from an admission plugin's 403 by the authorizer's message: User "x" cannot patch
+// resource "y", or cannot get path "/z" (apiserver, endpoints/handlers/responsewriters/errors.go).
 func lacksRight(err error) bool {
 	text := err.Error()
 	if strings.Contains(text, " denied request") || strings.Contains(text, " denied the request") {
@@ -105,7 +104,7 @@ func lacksRight(err error) bool {
 		(strings.Contains(text, " resource ") || strings.Contains(text, " path "))
 }
 
-// givesNoAnswer tells whether an error is no answer: the way to the API server failed, or the server cannot serve.
+// givesNoAnswer reports whether the connection failed or the API server cannot serve requests.
 func givesNoAnswer(err error) bool {
 	if code := statusCode(err); code != 0 {
 		return code == http.StatusBadGateway || code == http.StatusServiceUnavailable ||
@@ -122,7 +121,7 @@ func givesNoAnswer(err error) bool {
 		utilnet.IsConnectionReset(err) || utilnet.IsConnectionRefused(err) || utilnet.IsHTTP2ConnectionLost(err)
 }
 
-// transient tells whether an idempotent request may succeed when simply repeated.
+// transient reports whether retrying an idempotent request may succeed.
 func transient(err error) bool {
 	if err == nil {
 		return false
@@ -131,7 +130,7 @@ func transient(err error) bool {
 	return errors.As(err, &lost) || statusCode(err) >= http.StatusInternalServerError && !refused(err)
 }
 
-// statusCode returns the HTTP status that the API server answered with; 0 if it did not answer.
+// statusCode returns the status code of an API error, or 0 if the server did not respond.
 func statusCode(err error) int {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -140,9 +139,8 @@ func statusCode(err error) int {
 	return int(status.Status().Code)
 }
 
-// gather makes one error of those of many requests to one cluster. A dead cluster fails every request alike, so one
-// Unreachable stands for all. Of errors that differ only in the attempt, such as a dozen 401s, the first one stands for
-// all.
+// gather merges the errors of many requests to one cluster. The first Unreachable replaces all other errors. Errors that differ only in
+// the operation, such as repeated 401s, are reported once.
 func gather(errs []error) error {
 	all := multierror.Append(nil, errs...) // flattens, drops nil
 	told := map[string]bool{}
@@ -162,7 +160,7 @@ func gather(errs []error) error {
 	return (&multierror.Error{Errors: distinct, ErrorFormat: regions.FormatErrors}).ErrorOrNil()
 }
 
-// cause returns the text of a refusal without the attempt and its URL, and the whole text of any other error.
+// cause returns an error's message without the operation of a Forbidden and without the request URL.
 func cause(err error) string {
 	if refused, ok := errors.AsType[*Forbidden](err); ok {
 		err = refused.Err

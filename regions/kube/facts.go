@@ -10,18 +10,17 @@ import (
 	"k8s.io/apimachinery/pkg/version"
 )
 
-// facts identify a cluster, and hardly ever change.
+// facts holds the properties of a cluster that rarely change.
 type facts struct {
 	version   string
 	uid       string
 	sandbox   bool
 	namespace bool
-	leaving   bool // the namespace is being deleted
+	leaving   bool
 	nodes     []corev1.Node
-	nodesSeen string // the list's resourceVersion; empty: nodes may not be listed
+	nodesSeen string // empty if listing nodes is forbidden
 }
 
-// basics reads what identifies a cluster.
 type basics struct{ *connection }
 
 func (b basics) facts(ctx context.Context, scope Scope) (facts, error) {
@@ -36,12 +35,12 @@ func (b basics) facts(ctx context.Context, scope Scope) (facts, error) {
 	return f, err
 }
 
-// version is the API server's version, such as v1.37.2. Everybody may read it.
+// version returns a version such as v1.37.2. It requires no permissions.
 func (b basics) version(ctx context.Context) (string, error) {
 	var info version.Info
 	err := b.read(ctx, "get the server version", func(ctx context.Context) error {
 		result := b.clientset.Discovery().RESTClient().Get().AbsPath("/version").Do(ctx)
-		if err := result.Error(); err != nil { // unlike Raw's, it says what the server said
+		if err := result.Error(); err != nil { // unlike the error of Raw, this includes the server's message
 			return err
 		}
 		body, err := result.Raw()
@@ -53,7 +52,7 @@ func (b basics) version(ctx context.Context) (string, error) {
 	return info.GitVersion, err
 }
 
-// identity returns the UID of kube-system: no two clusters share it, and it lasts as long as the cluster.
+// identity returns the UID of namespace kube-system, which is unique and stable for the life of the cluster.
 func (b basics) identity(ctx context.Context) (string, error) {
 	var uid string
 	err := b.read(ctx, "get Namespace/"+metav1.NamespaceSystem, func(ctx context.Context) error {
@@ -66,7 +65,7 @@ func (b basics) identity(ctx context.Context) (string, error) {
 	return uid, err
 }
 
-// sandbox tells whether the cluster is marked as a sandbox; false if the mark may not be read.
+// sandbox reports whether the cluster has the sandbox ConfigMap. It returns false if reading it is forbidden.
 func (b basics) sandbox(ctx context.Context) (bool, error) {
 	err := b.read(ctx, "get ConfigMap/"+SandboxMark, func(ctx context.Context) error {
 		_, err := b.clientset.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, SandboxMark, metav1.GetOptions{})
@@ -78,7 +77,6 @@ func (b basics) sandbox(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// namespaceExists tells whether the namespace exists, and whether it is being deleted.
 func (b basics) namespaceExists(ctx context.Context, namespace string) (exists, leaving bool, err error) {
 	err = b.read(ctx, "get Namespace/"+namespace, func(ctx context.Context) error {
 		found, err := b.clientset.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})

@@ -20,45 +20,46 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// faults breaks things for drills. What it breaks is mended by deleting an object, and the cluster deletes that object by
-// itself if nobody renews it.
+// faults injects failures for drills. A lasting failure is an object owned by a deadline Job, so the cluster removes it if the Job is not
+// renewed.
 //
-// What it relies on, in the source of Kubernetes 1.37.2:
+// This relies on the following behaviour of Kubernetes 1.37.2:
 //
-//   - A Job that may run no pod (parallelism 0) never completes. Its deadline counts from status.startTime, which its controller sets, also
-//     without pods, and looks at anew whenever it is changed (pkg/controller/job/job_controller.go, pastActiveDeadline and updateJob).
-//   - A Job that failed and has a TTL of 0 is deleted at once, and with it whatever it owns (pkg/controller/ttlafterfinished).
-//   - While a ResourceQuota leaves no room for pods, none is made in its namespace; those that run go on
+//   - A Job with parallelism 0 never completes. Its deadline counts from status.startTime, which is set even without pods, and is
+//     re-evaluated on every update (pkg/controller/job/job_controller.go, pastActiveDeadline and updateJob).
+//   - A failed Job with a TTL of 0 is deleted immediately, along with its dependents (pkg/controller/ttlafterfinished).
+//   - An exhausted pod quota blocks new pods but does not affect running ones
 //     (https://kubernetes.io/docs/concepts/policy/resource-quotas/).
-//   - What wakes the controllers of StatefulSets afterwards: alarm.go.
+//
+// See drill_wakeup_pod.go for how StatefulSets are requeued afterwards.
 type faults struct {
 	*connection
 	comparison comparison
 }
 
-// Fault is one failure in one cluster.
+// Fault describes a failure to inject into one cluster.
 type Fault struct {
 	Deployment, Namespace string
-	Pods                  []string // whose processes end
-	// Stay keeps the pods away: none starts in the namespace until the failure ends.
+	Pods                  []string // the pods to kill or isolate
+	// Stay keeps the pods down by blocking pod creation in the namespace until the fault ends.
 	Stay  bool
-	Image string        // of the database, for a pod that is never made
-	Sets  []string      // StatefulSets that make the pods anew
-	Lasts time.Duration // how long it goes on when nobody renews it any more
+	Image string        // the database image, for pods that never run
+	Sets  []string      // the StatefulSets that recreate the pods
+	Lasts time.Duration // how long the fault lasts without renewal
 }
 
-// faultLabel is on everything of a drill; its value is the deployment.
+// faultLabel is set on all objects of a drill. Its value is the deployment's name.
 const faultLabel = "quorate.dev/drill"
 
-// crashGrace is how many seconds a process has to end. With 0 the API server would forget the pod before its node has stopped it.
+// crashGrace is not 0, because the API server would then remove the pod before the kubelet has stopped it.
 const crashGrace = 1
 
-// effect is how long to wait until a controller has done its part.
+// effect limits each wait for a controller.
 const effect = 30 * time.Second
 
 func (f Fault) name() string { return regions.DrillName(f.Deployment) }
 
-// BeginFault begins a failure. The Job that ends it exists before anything else does, and its time is running.
+// BeginFault kills the fault's pods. With Stay, it first starts the deadline Job, so that the fault is always cleaned up.
 func (s faults) BeginFault(ctx context.Context, f Fault) error {
 	if f.Stay {
 		owner, err := s.startDeadline(ctx, f)
@@ -76,7 +77,7 @@ func (s faults) BeginFault(ctx context.Context, f Fault) error {
 	return s.crash(ctx, f)
 }
 
-// startDeadline makes the Job, and waits until its time is running.
+// startDeadline creates the Job and waits until it has a start time.
 func (s faults) startDeadline(ctx context.Context, f Fault) (*batchv1.Job, error) {
 	jobs := s.clientset.BatchV1().Jobs(f.Namespace)
 	what := "Job/" + f.Namespace + "/" + f.name()
@@ -100,9 +101,8 @@ func (s faults) startDeadline(ctx context.Context, f Fault) (*batchv1.Job, error
 		})
 }
 
-// closeNamespace leaves no room for pods, and waits until the API server refuses one for that reason. It returns the quota
-// that it made; nil: there was one. Only pods that may run for a limited time still have room: no StatefulSet makes any,
-// but the alarms are such pods.
+// closeNamespace creates a ResourceQuota of zero pods and waits until it is enforced. It returns nil if the quota already existed. The
+// quota exempts pods with activeDeadlineSeconds, which wakeup pods have and StatefulSet pods cannot have.
 func (s faults) closeNamespace(ctx context.Context, f Fault, owner *batchv1.Job) (made *corev1.ResourceQuota, err error) {
 	quota := &corev1.ResourceQuota{
 		ObjectMeta: metav1.ObjectMeta{Name: f.name(), Namespace: f.Namespace, Labels: f.labels(), OwnerReferences: ownedBy(owner)},
@@ -132,7 +132,7 @@ func (s faults) closeNamespace(ctx context.Context, f Fault, owner *batchv1.Job)
 	})
 }
 
-// crash ends the processes, and waits until the pods that had them are gone.
+// crash deletes the pods and waits until they are gone.
 func (s faults) crash(ctx context.Context, f Fault) error {
 	gone := map[string]types.UID{}
 	grace := int64(crashGrace)
@@ -171,7 +171,7 @@ func (s faults) crash(ctx context.Context, f Fault) error {
 	})
 }
 
-// RenewFault lets a failure go on. ago is how long ago it began: a duration, since the cluster's clock may differ from ours.
+// RenewFault extends a fault. It takes the time since the fault began as a duration, because the cluster's clock may be skewed.
 func (s faults) RenewFault(ctx context.Context, f Fault, ago time.Duration) error {
 	patch := fmt.Sprintf(`{"spec":{"activeDeadlineSeconds":%d}}`, seconds(ago+f.Lasts))
 	err := s.repeated(ctx, "renew Job/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
@@ -180,15 +180,15 @@ func (s faults) RenewFault(ctx context.Context, f Fault, ago time.Duration) erro
 		return err
 	})
 	if apierrors.IsNotFound(err) && !f.Stay {
-		return nil // it was over at once
+		return nil // a one-off kill has no Job
 	}
 	return err
 }
 
 func seconds(d time.Duration) int64 { return int64(math.Ceil(d.Seconds())) }
 
-// EndFault ends a failure that this process or another one began. It is no error if that is over already. It also makes the
-// controllers look at StatefulSets that lack pods, since they try less and less often to make them.
+// EndFault removes a fault that any process injected, and is idempotent. It also requeues StatefulSets that are missing pods, because
+// their controller is in exponential backoff.
 func (s faults) EndFault(ctx context.Context, f Fault) error {
 	background := metav1.DeletePropagationBackground
 	err := s.repeated(ctx, "delete Job/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
@@ -217,7 +217,7 @@ func (s faults) EndFault(ctx context.Context, f Fault) error {
 	return nil
 }
 
-// wake changes an annotation of a StatefulSet that lacks pods, and takes it away again: its controller looks at it whenever it changes.
+// wake triggers a reconciliation of a StatefulSet that is missing pods, by adding and removing an annotation.
 func (s faults) wake(ctx context.Context, namespace, name string) error {
 	sets, what := s.clientset.AppsV1().StatefulSets(namespace), "StatefulSet/"+namespace+"/"+name
 	var set *appsv1.StatefulSet
@@ -241,7 +241,6 @@ func (s faults) wake(ctx context.Context, namespace, name string) error {
 	return nil
 }
 
-// until looks again and again until something is done; its error says what it waited for.
 func (s faults) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, effect, true, done)
 	if wait.Interrupted(err) && ctx.Err() == nil {
@@ -252,7 +251,7 @@ func (s faults) until(ctx context.Context, what string, done func(context.Contex
 
 func (f Fault) labels() map[string]string { return map[string]string{faultLabel: f.Deployment} }
 
-// deadline returns a Job that runs nothing, and ends if nobody renews it.
+// deadline returns a Job that runs no pods and fails unless it is renewed.
 func (f Fault) deadline() *batchv1.Job {
 	none, lasts := int32(0), seconds(f.Lasts)
 	return &batchv1.Job{
@@ -264,7 +263,7 @@ func (f Fault) deadline() *batchv1.Job {
 	}
 }
 
-// pod returns the spec of a pod that is never made. It keeps to Pod Security level restricted, since policies look at it all the same.
+// pod returns the spec of a pod that never runs. It meets the restricted Pod Security level, because admission still checks it.
 func (f Fault) pod() corev1.PodSpec {
 	probe := Probe{Image: f.Image, Ports: []int{1}}
 	grace := int64(crashGrace)

@@ -7,11 +7,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// FaultLeft returns the objects that EndFault would delete, as Kind/namespace/name, and changes nothing. It asks by dry runs
-// of these deletions, so it needs the same rights and no others.
+// FaultLeft returns the objects that EndFault would delete, as Kind/namespace/name. It dry-runs the deletions, so it needs exactly the
+// same permissions.
 func (s faults) FaultLeft(ctx context.Context, f Fault) ([]string, error) {
 	var left []string
-	background := metav1.DeletePropagationBackground // without it the API server warns of the pods of a Job
+	background := metav1.DeletePropagationBackground // avoids the API server's warning about orphaning a Job's pods
 	for _, o := range []struct {
 		kind   string
 		remove func(context.Context, string, metav1.DeleteOptions) error

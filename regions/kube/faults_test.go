@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// broken is a cluster in which the pods of a database are kept away.
+// broken installs two replicas, and injects a fault that keeps them down.
 func broken(t *testing.T, lasts time.Duration) (*Cluster, Fault) {
 	t.Helper()
 	c, namespace := sandboxCluster(t)
@@ -26,12 +26,12 @@ func broken(t *testing.T, lasts time.Duration) (*Cluster, Fault) {
 		Sets: []string{"a-former-one", "db"}, Lasts: lasts,
 	}
 	eventually(t, "two pods", func() bool { return dbPods(t, c, f) == 2 })
-	for range 2 { // again is no error
+	for range 2 { // BeginFault is idempotent
 		if err := c.BeginFault(t.Context(), f); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if n := dbPods(t, c, f); n != 1 { // the alarm
+	if n := dbPods(t, c, f); n != 1 { // only the wakeup pod remains
 		t.Fatalf("%d pods still exist", n)
 	}
 	if state, err := c.Observe(t.Context(), Scope{Deployment: f.Deployment, Namespace: f.Namespace, Pools: f.Sets}); err != nil ||
@@ -50,7 +50,7 @@ func dbPods(t *testing.T, c *Cluster, f Fault) int {
 	return len(list.Items)
 }
 
-// nothingLeft waits until nothing of a failure is left, and all pods are back.
+// nothingLeft waits until the fault's objects are gone and both pods are back.
 func nothingLeft(t *testing.T, c *Cluster, f Fault) {
 	t.Helper()
 	eventually(t, "an end of the failure", func() bool {
@@ -68,7 +68,6 @@ func nothingLeft(t *testing.T, c *Cluster, f Fault) {
 	}
 }
 
-// A failure that nobody renews is ended by the cluster itself; until then it lasts.
 func TestAFailureEndsByItself(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
@@ -86,8 +85,7 @@ func TestAFailureEndsByItself(t *testing.T) {
 	}
 }
 
-// The replicas are back soon after a failure that the cluster ended itself, though the controller of their StatefulSet
-// has given up on them for a quarter of an hour by then.
+// The replicas return soon after the fault expires, although the StatefulSet controller's backoff exceeds ten minutes by then.
 func TestReplicasAreBackWithoutQuorate(t *testing.T) {
 	t.Parallel()
 	c, f := broken(t, 15*time.Second)
@@ -106,7 +104,6 @@ func TestReplicasAreBackWithoutQuorate(t *testing.T) {
 	nothingLeft(t, c, f)
 }
 
-// A failure is ended at once by whoever began it, and by anybody else; to end it again is no error.
 func TestAFailureIsEnded(t *testing.T) {
 	t.Parallel()
 	c, f := broken(t, time.Hour)
@@ -118,7 +115,6 @@ func TestAFailureIsEnded(t *testing.T) {
 	nothingLeft(t, c, f)
 }
 
-// A replica that is only restarted leaves no Job behind.
 func TestARestartIsNoLastingFailure(t *testing.T) {
 	t.Parallel()
 	c, f := broken(t, time.Hour)

@@ -12,14 +12,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// managedObject is one object whose fields are managed as an API server does, by the same code, without a server.
+// managedObject tracks an object's managedFields with the API server's own code, but without a server.
 type managedObject struct {
 	t       *testing.T
 	manager *managedfields.FieldManager
 	live    runtime.Object
 }
 
-// madeBy returns an object that a manager created whole.
+// madeBy returns an object that manager created.
 func madeBy(t *testing.T, manager string, object *unstructured.Unstructured) *managedObject {
 	t.Helper()
 	kind := object.GroupVersionKind()
@@ -37,7 +37,7 @@ func madeBy(t *testing.T, manager string, object *unstructured.Unstructured) *ma
 	return m
 }
 
-// update writes the whole object, as PUT does.
+// update replaces the whole object, like a PUT.
 func (m *managedObject) update(manager string, object *unstructured.Unstructured) {
 	m.t.Helper()
 	typed, err := scheme.Scheme.New(object.GroupVersionKind())
@@ -54,7 +54,7 @@ func (m *managedObject) update(manager string, object *unstructured.Unstructured
 	m.live = after
 }
 
-// apply does a server-side apply; it returns the fields in conflict if it is refused.
+// apply runs a server-side apply, and returns its conflicts.
 func (m *managedObject) apply(manager string, object *unstructured.Unstructured, force bool) []regions.FieldConflict {
 	m.t.Helper()
 	after, err := m.manager.Apply(m.live, stripped(object), manager, force)
@@ -68,7 +68,6 @@ func (m *managedObject) apply(manager string, object *unstructured.Unstructured,
 	return nil
 }
 
-// seen returns the object as it is read.
 func (m *managedObject) seen() *unstructured.Unstructured {
 	m.t.Helper()
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(m.live)
@@ -78,7 +77,6 @@ func (m *managedObject) seen() *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: content}
 }
 
-// manage writes who manages the fields.
 func (m *managedObject) manage(managed []metav1.ManagedFieldsEntry) {
 	m.t.Helper()
 	object := m.seen()

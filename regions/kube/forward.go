@@ -17,15 +17,14 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// tunnels connects to pods through the API server. The connections are kept, by pod, and used again.
+// tunnels connects to pods through the API server, and caches one tunnel per pod.
 type tunnels struct {
 	*connection
 	mu   sync.Mutex
 	open map[string]*tunnel
 }
 
-// tunnel is one connection through the API server to one pod, over which any
-// number of streams go.
+// tunnel is a port-forward connection to one pod, which multiplexes any number of streams.
 type tunnel struct {
 	ready   chan struct{} // closed when conn or err is set
 	conn    httpstream.Connection
@@ -33,9 +32,8 @@ type tunnel struct {
 	request atomic.Int64
 }
 
-// DialPod connects to a port on the loopback of a pod, through the API server (the pods/portforward subresource): a server
-// answers that listens there, or on all of the pod's addresses. The connection to the pod is kept for later calls until
-// CloseTunnels. If it was lost, it is made again, once a call. ctx limits the dialling, not the connection.
+// DialPod connects to a port on a pod's loopback interface through the pods/portforward subresource. The tunnel to the pod is reused
+// until CloseTunnels, and a lost tunnel is reopened once per call. ctx limits only the dial.
 func (p *tunnels) DialPod(ctx context.Context, namespace string, pod NameServerPod, port int) (net.Conn, error) {
 	attempt := fmt.Sprintf("forward port %d of pod %s/%s", port, namespace, pod.Name)
 	key := namespace + "/" + pod.Name + "/" + pod.UID
@@ -63,7 +61,7 @@ func (p *tunnels) DialPod(ctx context.Context, namespace string, pod NameServerP
 	return nil, p.explain(ctx, attempt, last)
 }
 
-// CloseTunnels ends all connections to pods, and everything that goes over them.
+// CloseTunnels closes all tunnels to pods, and the connections that use them.
 func (p *tunnels) CloseTunnels() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -73,8 +71,8 @@ func (p *tunnels) CloseTunnels() {
 	p.open = nil
 }
 
-// tunnel returns the pod's tunnel, which may still be opening: there is never a second one. Of the first caller's ctx only
-// the values are used, since others may wait for the tunnel as well.
+// tunnel returns the pod's only tunnel, which may still be opening. The dial ignores the cancellation of ctx, because other callers may
+// be waiting for it.
 func (p *tunnels) tunnel(ctx context.Context, key, namespace, pod string) *tunnel {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,7 +102,7 @@ func (p *tunnels) dropTunnel(key string, t *tunnel) {
 	t.close()
 }
 
-// lost tells whether the connection failed or ended; one that is being opened is not lost.
+// lost reports whether the tunnel failed to open or has been closed. It returns false while the tunnel is opening.
 func (t *tunnel) lost() bool {
 	select {
 	case <-t.ready:
@@ -122,18 +120,17 @@ func (t *tunnel) lost() bool {
 	}
 }
 
-// close ends the connection; if it is still opening, as soon as it is open.
+// close closes the tunnel in the background, once it has finished opening.
 func (t *tunnel) close() {
 	go func() {
 		<-t.ready
 		if t.conn != nil {
-			_ = t.conn.Close() // nothing is left to be said
+			_ = t.conn.Close()
 		}
 	}()
 }
 
-// streamWithin is stream with a deadline: it does not go on waiting for a server that fell silent, or whose connection was
-// lost meanwhile.
+// streamWithin is like openStream, but returns early if ctx is done or the tunnel is closed.
 func (t *tunnel) streamWithin(ctx context.Context, port int) (net.Conn, error) {
 	type result struct {
 		conn net.Conn
@@ -150,12 +147,11 @@ func (t *tunnel) streamWithin(ctx context.Context, port int) (net.Conn, error) {
 	case <-t.conn.CloseChan():
 		return nil, errors.New("the connection was lost")
 	case <-ctx.Done():
-		return nil, context.Cause(ctx) // the caller closes the tunnel, which ends the attempt
+		return nil, context.Cause(ctx) // the caller closes the tunnel, which unblocks the goroutine
 	}
 }
 
-// stream opens a connection to a port: a stream for data and one for the server's
-// complaints (client-go, tools/portforward, handleConnection).
+// stream opens a data stream and an error stream to a port (client-go, tools/portforward, handleConnection).
 func (t *tunnel) stream(port int) (net.Conn, error) {
 	headers := http.Header{}
 	headers.Set(corev1.StreamType, corev1.StreamTypeError)
@@ -165,7 +161,7 @@ func (t *tunnel) stream(port int) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = complaints.Close() // our half: nothing is written there
+	_ = complaints.Close() // closes only the write side
 	headers.Set(corev1.StreamType, corev1.StreamTypeData)
 	data, err := t.conn.CreateStream(headers)
 	if err != nil {
@@ -183,17 +179,17 @@ func (t *tunnel) stream(port int) (net.Conn, error) {
 	return f, nil
 }
 
-// forwarded is a connection to a port of a pod. The pipe gives it deadlines, which a stream does not have.
+// forwarded is a connection to a pod's port. The pipe adds deadlines, which streams lack.
 type forwarded struct {
 	net.Conn
-	told    chan struct{} // closed when the server has said all
-	refused string        // what it said; read it after told
+	told    chan struct{}
+	refused string // valid once errorStreamDone is closed
 }
 
-// complaintGrace is how long to wait, after the data has ended, for the server to say why.
+// complaintGrace is how long to wait for a server error after the data stream ends.
 const complaintGrace = 200 * time.Millisecond
 
-// Read returns the server's reason if the data has ended for one, for instance because nothing listens on that port.
+// Read returns the server's error instead of EOF if there is one, for example when nothing listens on the port.
 func (f *forwarded) Read(p []byte) (int, error) {
 	n, err := f.Conn.Read(p)
 	if !errors.Is(err, io.EOF) {
@@ -212,22 +208,22 @@ func (f *forwarded) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// listen reads the server's complaints. If there is one, it ends the data.
+// listen resets the data stream if the server reports an error.
 func (f *forwarded) listen(complaints io.Reader, data httpstream.Stream) {
 	defer close(f.told)
 	const most = 4 << 10
-	text, _ := io.ReadAll(io.LimitReader(complaints, most)) // an end without words is no complaint
+	text, _ := io.ReadAll(io.LimitReader(complaints, most)) // a read error without text is not a server error
 	if f.refused = strings.TrimSpace(string(text)); f.refused != "" {
 		_ = data.Reset()
 	}
 }
 
-// pass copies both ways until either end is closed, or the server has complained.
+// pass returns when either side is closed or reset.
 func pass(far net.Conn, data httpstream.Stream) {
 	ended := make(chan struct{}, 2)
 	go func() { _, _ = io.Copy(data, far); ended <- struct{}{} }()
 	go func() { _, _ = io.Copy(far, data); ended <- struct{}{} }()
 	<-ended
-	_ = data.Reset() // ends the other copy
+	_ = data.Reset() // unblocks the other copy
 	_ = far.Close()
 }

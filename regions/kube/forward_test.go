@@ -24,13 +24,12 @@ import (
 	streamspdy "k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// forwarder is an API server that knows one subresource, portforward, and one port, 1054, on which it sends back what it
-// gets: over SPDY and, if it is new enough, over WebSocket.
+// forwarder serves only the portforward subresource, with an echo service on port 1054, over SPDY and optionally WebSocket.
 type forwarder struct {
 	*httptest.Server
 	websockets  bool
 	connections atomic.Int32
-	silent      atomic.Bool // it takes connections and says nothing
+	silent      atomic.Bool // accept requests but never respond
 	silentSPDY  atomic.Bool // the same, for plain SPDY only
 
 	mu   sync.Mutex
@@ -66,7 +65,7 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// upgrade makes the request a connection, as its method asks (KEP-4006).
+// upgrade upgrades a POST to SPDY, and a GET to WebSocket (KEP-4006).
 func (f *forwarder) upgrade(w http.ResponseWriter, r *http.Request, accept httpstream.NewStreamHandler) httpstream.Connection {
 	if r.Method == http.MethodPost {
 		if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
@@ -90,7 +89,7 @@ func (f *forwarder) serve(conn httpstream.Connection, streams <-chan httpstream.
 	f.mu.Lock()
 	f.open = append(f.open, conn)
 	f.mu.Unlock()
-	complaints := map[string]httpstream.Stream{} // by request
+	complaints := map[string]httpstream.Stream{} // by request ID
 	for {
 		select {
 		case s := <-streams:
@@ -116,7 +115,6 @@ func echo(data, complaints httpstream.Stream) {
 	_ = complaints.Close()
 }
 
-// drop ends all connections.
 func (f *forwarder) drop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -161,7 +159,6 @@ func speak(t *testing.T, conn io.ReadWriteCloser, text string) {
 	}
 }
 
-// overBoth runs a test with a new API server, and with one that has no WebSocket yet.
 func overBoth(t *testing.T, test func(*testing.T, *forwarder, *Cluster)) {
 	t.Helper()
 	for name, websockets := range map[string]bool{"websocket": true, "spdy": false} {
@@ -246,15 +243,14 @@ func TestDialPodHeedsDeadlines(t *testing.T) {
 		if _, err := dialWithin(t, 100*time.Millisecond, f.cluster(t), "authority-0", 1054); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("unresponsive server: %v", err)
 		}
-		if took := time.Since(begun); took > 4*time.Second { // its own patience is 5 s
+		if took := time.Since(begun); took > 4*time.Second { // the request timeout is 5 s
 			t.Errorf("waited %s for an unresponsive server", took)
 		}
 		f.CloseClientConnections()
 	})
 }
 
-// TestDialPodOutlivesASilentSPDY: if a server falls silent within the plain SPDY handshake, which ignores contexts, a later
-// tunnel still works.
+// The plain SPDY handshake ignores contexts, but a hung one must not block later tunnels.
 func TestDialPodOutlivesASilentSPDY(t *testing.T) {
 	f := newForwarder(t, false)
 	t.Cleanup(f.CloseClientConnections)

@@ -14,8 +14,8 @@ import (
 	streamspdy "k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// dialWithin is dialForward that stops when ctx ends: client-go waits for the answer to a plain SPDY handshake without
-// looking at a context. A connection that comes too late is closed.
+// dialWithin returns when ctx is done, which client-go's plain SPDY handshake does not. It closes a connection that is established too
+// late.
 func (p *tunnels) dialWithin(ctx context.Context, namespace, pod string) (httpstream.Connection, error) {
 	type result struct {
 		conn httpstream.Connection
@@ -32,15 +32,14 @@ func (p *tunnels) dialWithin(ctx context.Context, namespace, pod string) (httpst
 	case <-ctx.Done():
 		go func() {
 			if r := <-dialled; r.conn != nil {
-				_ = r.conn.Close() // nobody waits for it any more
+				_ = r.conn.Close()
 			}
 		}()
 		return nil, context.Cause(ctx)
 	}
 }
 
-// dialForward opens a connection to a pod: SPDY over WebSocket (KEP-4006), or plain SPDY where the
-// server has no WebSocket. client-go's own dialers take no context at all.
+// dialForward connects with SPDY over WebSocket (KEP-4006), falling back to plain SPDY. client-go's own dialers do not accept a context.
 func (p *tunnels) dialForward(ctx context.Context, namespace, pod string) (httpstream.Connection, error) {
 	location := p.clientset.CoreV1().RESTClient().Post().
 		Resource("pods").Namespace(namespace).Name(pod).SubResource("portforward").URL()

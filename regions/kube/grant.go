@@ -14,32 +14,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// tokenLifetime is asked for. An API server may give less (kube-apiserver --service-account-max-token-expiration), and then that counts.
+// tokenLifetime may be shortened by the API server (kube-apiserver --service-account-max-token-expiration).
 const tokenLifetime = 90 * 24 * time.Hour
 
-// Grant lets its owner watch one cluster as the ServiceAccount of its name server. The token never shows in a log, an error
-// or an encoding of the Grant.
+// Grant is a ServiceAccount token with which a DNS server watches one cluster. The token never appears in logs, errors or encodings.
 type Grant struct {
-	Cluster string // the cluster that it opens
+	Cluster string // the cluster that the token is valid for
 	Account string // UID of the ServiceAccount
-	// Issued and Expires are by the clock of that cluster's API server.
+	// Issued and Expires use the clock of that cluster's API server.
 	Issued, Expires time.Time
 	endpoint        Endpoint
 	token           *secretToken
 }
 
-// secretToken keeps a token where fmt does not print it, since fmt follows no pointer within a value.
+// secretToken hides a token from fmt, which does not follow nested pointers.
 type secretToken struct{ value []byte }
 
-// Grant asks for a token of the name server's ServiceAccount in this cluster (TokenRequest, KEP-1205). The token is bound
-// to that ServiceAccount, so that deleting the one ends the other. endpoint is how the owner of the token reaches this
-// cluster.
+// Grant requests a token for the DNS server's ServiceAccount in this cluster (TokenRequest, KEP-1205). Deleting the ServiceAccount
+// revokes the token. endpoint is where the token's user reaches this cluster.
 func (s credentialStore) Grant(ctx context.Context, scope Scope, endpoint Endpoint) (Grant, error) {
 	name, err := s.accountFor(ctx, scope, endpoint)
 	if err != nil {
 		return Grant{}, err
 	}
-	// The account is read first: if it is made anew in between, the UID that was noted is the former one, and the token is due again.
+	// Read the UID first: if the ServiceAccount is recreated in between, the stale UID causes the token to be reissued.
 	account, err := s.account(ctx, scope)
 	if err != nil {
 		return Grant{}, err
@@ -55,9 +53,8 @@ func (s credentialStore) Grant(ctx context.Context, scope Scope, endpoint Endpoi
 	return g, nil
 }
 
-// accountFor returns the name of the ServiceAccount of which a token is asked for. If the scope names a holder, that is an
-// account of its own, which is made if it is missing. If that may not be made, it is the account that all clusters share,
-// as before there were others.
+// accountFor returns the ServiceAccount to request a token for. If the scope has a Holder, it creates a per-cluster ServiceAccount.
+// Otherwise, or if that is forbidden, it returns the shared one.
 func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint Endpoint) (string, error) {
 	shared := regions.NameServerName(scope.Deployment)
 	if endpoint.Server == "" {
@@ -77,7 +74,6 @@ func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint E
 	return regions.NameServerAccount(scope.Deployment, scope.Holder), err
 }
 
-// requestToken asks this cluster for a token of a ServiceAccount.
 func (s credentialStore) requestToken(ctx context.Context, namespace, name string) (Grant, error) {
 	seconds := int64(tokenLifetime / time.Second)
 	var answer *authenticationv1.TokenRequest
@@ -98,11 +94,9 @@ func (s credentialStore) requestToken(ctx context.Context, namespace, name strin
 	}, nil
 }
 
-// StoreGrants puts grants into the Secret of this cluster's name server, beside those that it has for other clusters of the
-// scope; those for clusters outside the scope are dropped. Two calls may run at once: each writes to the Secret that it has
-// read, and tries again if that has changed, so that neither loses the other's grants. Only if both create the Secret may
-// those of one be lost, and then they are due again. A Secret of that name that belongs to others is a Conflict, and is
-// left alone.
+// StoreGrants merges grants into the credentials Secret of this cluster's DNS server, and drops the tokens of clusters outside the scope.
+// Concurrent calls are safe, because writes are conditional and retried. Only if two calls both create the Secret can tokens be lost, and
+// those are then reissued. It returns a Conflict for a Secret that quorate did not write.
 func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []Grant) error {
 	if scope.Authority == nil {
 		return fmt.Errorf("cluster %s: cannot store DNS server credentials, because the topology has no in-cluster DNS server", s.name)
@@ -131,7 +125,7 @@ func (s credentialStore) storeGrants(ctx context.Context, scope Scope, grants []
 	return nil
 }
 
-// putCredentials writes grants beside what was read, unless that has changed since (ErrChanged).
+// putCredentials writes the merged credentials, or returns ErrChanged if the Secret has changed since it was read.
 func (s credentialStore) putCredentials(ctx context.Context, scope Scope, present *credentials, grants []Grant) error {
 	present.take(*scope.Authority, grants)
 	object, err := present.object(scope)
@@ -146,8 +140,7 @@ func (s credentialStore) putCredentials(ctx context.Context, scope Scope, presen
 	return s.conflict(t.ref, err)
 }
 
-// announce makes the pods of the name server publish from now on which credentials they have, and publishes that for the
-// first time. Nothing depends on it, so a failure is only logged.
+// announce lets the DNS server pods publish their token metadata, and publishes it for the first time. Failures are only logged.
 func (s credentialStore) announce(ctx context.Context, scope Scope, present *credentials) {
 	err := s.ensure(ctx, scope, regions.PublisherObjects(scope.Deployment, scope.Namespace))
 	if err == nil {

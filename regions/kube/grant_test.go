@@ -19,7 +19,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nameServerIn makes what the overlay of a cluster brings for the name server: its ServiceAccount.
 func nameServerIn(t *testing.T, c *Cluster, namespace string) {
 	t.Helper()
 	_, err := c.Apply(t.Context(), map[string]any{
@@ -31,7 +30,7 @@ func nameServerIn(t *testing.T, c *Cluster, namespace string) {
 	}
 }
 
-// insideScope is a scope whose name server watches cluster c1: itself, since one API server is enough to ask.
+// insideScope returns a scope whose DNS server watches its own cluster, c1, so that one API server is enough.
 func insideScope(t *testing.T, c *Cluster, namespace string, now func() time.Time) Scope {
 	t.Helper()
 	endpoint, err := c.Endpoint("")
@@ -109,7 +108,7 @@ func TestCredentialsLifecycle(t *testing.T) {
 	asTheNameServer(t, secret)
 }
 
-// asTheNameServer uses the Secret as the name server does, and its API server recognises it.
+// asTheNameServer connects with the Secret's kubeconfig and token, and checks the identity that the API server reports.
 func asTheNameServer(t *testing.T, secret *corev1.Secret) {
 	t.Helper()
 	kubeconfig, err := clientcmd.Load(secret.Data["kubeconfig"])
@@ -132,8 +131,7 @@ func asTheNameServer(t *testing.T, secret *corev1.Secret) {
 	}
 }
 
-// TestCredentialsKeepOthers: issuing for one cluster keeps the credentials for another one, and drops those of a cluster
-// that is outside the topology.
+// Tokens of clusters that are no longer in the topology are dropped.
 func TestCredentialsKeepOthers(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)
@@ -166,7 +164,6 @@ func TestCredentialsKeepOthers(t *testing.T) {
 	}
 }
 
-// TestCredentialsAtOnce: several that store at the same time do not lose one another's credentials.
 func TestCredentialsAtOnce(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)
@@ -196,7 +193,6 @@ func TestCredentialsAtOnce(t *testing.T) {
 	}
 }
 
-// TestCredentialsInOtherHands: a Secret that somebody else made is left alone.
 func TestCredentialsInOtherHands(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)
@@ -219,7 +215,6 @@ func TestCredentialsInOtherHands(t *testing.T) {
 	}
 }
 
-// TestTokensAreNotLogged: not at any level.
 func TestTokensAreNotLogged(t *testing.T) {
 	var log bytes.Buffer
 	loud := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.Level(-100)}))
@@ -236,7 +231,7 @@ func TestTokensAreNotLogged(t *testing.T) {
 	}
 }
 
-// TestCredentialsMayNotBeRead: without the right to read the Secret, that is said, and the rest is seen.
+// The credentials are reported as unreadable, and the rest of the state is still returned.
 func TestCredentialsMayNotBeRead(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)
@@ -257,7 +252,7 @@ func TestCredentialsMayNotBeRead(t *testing.T) {
 	}
 }
 
-// bindClusterRole lets ServiceAccount reader of the namespace view it, which leaves out Secrets.
+// bindClusterRole binds ClusterRole view, which excludes Secrets, to ServiceAccount reader.
 func bindClusterRole(t *testing.T, c *Cluster, namespace string) {
 	t.Helper()
 	_, err := c.Apply(context.WithoutCancel(t.Context()), map[string]any{

@@ -8,9 +8,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// The limits of a connection to an API server across regions. A partition swallows packets in silence. A connection that is
-// being made must not wait out the kernel's growing pauses between attempts (1, 2, 4 … s), or it would notice long after
-// that the network has healed; and an idle one that is dead must be found out.
+// Timeouts for cross-region connections to an API server. A network partition drops packets silently. A dial must not wait through the
+// kernel's SYN backoff (1, 2, 4 … s), or it would notice recovery late, and dead idle connections must be detected.
 const (
 	dialTimeout       = 2 * time.Second
 	keepAliveIdle     = 5 * time.Second
@@ -18,9 +17,9 @@ const (
 	keepAliveCount    = 2
 )
 
-// InCluster returns the cluster that this process runs in, with the credentials of its pod's ServiceAccount. It does not
-// connect yet. The cluster notices a silent network within seconds if the environment sets HTTP2_READ_IDLE_TIMEOUT_SECONDS
-// and HTTP2_PING_TIMEOUT_SECONDS, which client-go reads only from there.
+// InCluster returns the cluster that this process runs in, using the pod's ServiceAccount, without connecting. To detect a dead
+// connection within seconds, set HTTP2_READ_IDLE_TIMEOUT_SECONDS and HTTP2_PING_TIMEOUT_SECONDS, which client-go reads only from the
+// environment.
 func InCluster(name string, opts Options) (*Cluster, error) {
 	config, err := rest.InClusterConfig()
 	if err != nil {
@@ -30,7 +29,7 @@ func InCluster(name string, opts Options) (*Cluster, error) {
 	return watchful(config, name, opts.withDefaults())
 }
 
-// watchful returns a cluster whose connections are given up soon if nothing comes back.
+// watchful returns a Cluster that detects dead connections quickly.
 func watchful(config *rest.Config, name string, opts Options) (*Cluster, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: net.KeepAliveConfig{
 		Enable: true, Idle: keepAliveIdle, Interval: keepAliveInterval, Count: keepAliveCount,

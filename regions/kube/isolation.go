@@ -11,19 +11,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// podNameLabel is on each pod of a StatefulSet (apps/v1, "Pod Name Label").
 const podNameLabel = "statefulset.kubernetes.io/pod-name"
 
-// Isolation is what a fault cuts pods off from, while they go on running.
+// Isolation selects the traffic that a fault blocks while the pods keep running.
 type Isolation struct {
-	Ranges []string // whatever has such an address, in both directions
-	Names  bool     // name servers
-	API    bool     // the API server of their cluster
+	Ranges []string // CIDRs, blocked in both directions
+	Names  bool     // block DNS
+	API    bool     // block the cluster's API server
 }
 
-// IsolateFault cuts pods off from something by a NetworkPolicy. Policies only add up
-// (https://kubernetes.io/docs/concepts/services-networking/network-policies/), so another one may let through what this one
-// does not. What happens to connections that are already open is up to the network.
+// IsolateFault blocks the pods' traffic with a NetworkPolicy. Policies are additive
+// (https://kubernetes.io/docs/concepts/services-networking/network-policies/), so another policy may still allow it. The effect on
+// established connections depends on the network plugin.
 func (s faults) IsolateFault(ctx context.Context, f Fault, i Isolation) error {
 	what, pods, err := s.bars(ctx, f, i)
 	if err != nil {
@@ -45,7 +44,7 @@ func (s faults) IsolateFault(ctx context.Context, f Fault, i Isolation) error {
 	return err
 }
 
-// Openings returns the policies that let traffic of the fault's pods through all the same.
+// Openings returns the names of other NetworkPolicies that allow the egress or ingress that the isolation should block.
 func (s faults) Openings(ctx context.Context, f Fault, i Isolation) (out, in []string, err error) {
 	what, pods, err := s.bars(ctx, f, i)
 	if err != nil {
@@ -64,7 +63,7 @@ func (s faults) Openings(ctx context.Context, f Fault, i Isolation) (out, in []s
 	return out, in, nil
 }
 
-// bars finds out what to cut the pods off from, and reads the pods.
+// bars returns the traffic to block and the fault's pods.
 func (s faults) bars(ctx context.Context, f Fault, i Isolation) (barred, []corev1.Pod, error) {
 	var list *corev1.PodList
 	err := s.read(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
@@ -85,7 +84,7 @@ func (s faults) bars(ctx context.Context, f Fault, i Isolation) (barred, []corev
 	return barred{ranges: i.Ranges, ports: containerPorts(pods)}, pods, nil
 }
 
-// barredAPI returns all addresses of the API server. Some networks look at the Service's, others at those behind it.
+// barredAPI includes both the Service's IPs and its endpoints, because network plugins differ in which they match.
 func (s faults) barredAPI(ctx context.Context) (barred, error) {
 	const namespace, name = "default", "kubernetes" // kubernetes.io, "Accessing the Kubernetes API from a Pod"
 	out := barred{}
@@ -133,7 +132,7 @@ func containerPorts(pods []corev1.Pod) []int32 {
 	return slices.Compact(out)
 }
 
-// isolation lets everything through except what is barred.
+// isolation returns a NetworkPolicy that allows everything except the blocked traffic.
 func (f Fault) isolation(i Isolation, what barred, own []int32, owner *batchv1.Job) *networkingv1.NetworkPolicy {
 	policy := &networkingv1.NetworkPolicy{
 		ObjectMeta: metav1.ObjectMeta{Name: f.name(), Namespace: f.Namespace, Labels: f.labels(), OwnerReferences: ownedBy(owner)},
@@ -156,7 +155,6 @@ func (f Fault) isolation(i Isolation, what barred, own []int32, owner *batchv1.J
 	return policy
 }
 
-// ownedBy makes an object go with the Job.
 func ownedBy(owner *batchv1.Job) []metav1.OwnerReference {
 	return []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: owner.Name, UID: owner.UID}}
 }

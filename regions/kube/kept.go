@@ -13,20 +13,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// boundByController marks a volume whose claimRef the controller wrote, and which it may therefore empty again (kubernetes,
+// boundByController marks a PV whose claimRef the controller set and may therefore clear (kubernetes,
 // pkg/controller/volume/persistentvolume, unbindVolume).
 const boundByController = "pv.kubernetes.io/bound-by-controller"
 
-// keptDisks keeps the disks that replicas give up, and deletes them when people say so.
+// keptDisks retains the PVs of removed or replaced replicas, and deletes them on request.
 //
-// A disk comes from a record that whoever may write in the namespace can forge, while volumes belong to the whole cluster. So a volume
-// is only written if its own claimRef names the disk's claim, and only what is noted on the volume is believed of it. Volumes are
-// patched and never deleted: their finalizers, and the disks behind them, are their provisioners'.
+// Its input comes from the state ConfigMap, which anyone with write access to the namespace can forge, while PVs are cluster-scoped. It
+// therefore only modifies a PV whose claimRef names the recorded PVC, and only trusts the annotation on the PV itself. It patches PVs but
+// never deletes them, which is left to their provisioners.
 type keptDisks struct{ *connection }
 
-// RetainVolume makes the disk's volume outlive its claim, notes on the volume whose it was and which reclaim policy it had, and reads
-// that back. It does nothing if the claim has no volume, or if the disk is kept already. If the claim has another volume than the disk
-// says, the error is a Changed.
+// RetainVolume sets the PV's reclaim policy to Retain, annotates it with its replica and original policy, and verifies the result. It
+// does nothing if the PVC has no PV or the PV is already retained. It returns an ObjectChangedError if the PVC is bound to a different PV
+// than the recorded one.
 func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.GivenUp) error {
 	return k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		if d.claim != nil && d.claim.Spec.VolumeName != disk.Volume {
@@ -56,8 +56,8 @@ func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.G
 	})
 }
 
-// GiveUpClaim deletes exactly the disk's claim, which goes once no pod uses it. It is no error if that is gone, or going. While its
-// volume would not outlive it, or is not bound to it yet, the error is a Changed.
+// GiveUpClaim deletes the recorded PVC, which disappears once no pod uses it. A missing or terminating PVC is not an error. It returns an
+// ObjectChangedError while the PV is not retained or not bound yet.
 func (k keptDisks) GiveUpClaim(ctx context.Context, scope Scope, disk regions.GivenUp) error {
 	return k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		switch {
@@ -74,8 +74,8 @@ func (k keptDisks) GiveUpClaim(ctx context.Context, scope Scope, disk regions.Gi
 	})
 }
 
-// KeepVolume points the disk's volume at the claim disk.KeptName() in one write, and then makes that claim. It does nothing if
-// RetainVolume found no volume, or if the volume is being deleted. While the former claim exists, the error is a Changed.
+// KeepVolume points the PV's claimRef at the name of the retained PVC in one write, and then creates that PVC. It does nothing if
+// RetainVolume found no PV or the PV is terminating. It returns an ObjectChangedError while the original PVC exists.
 func (k keptDisks) KeepVolume(ctx context.Context, scope Scope, disk regions.GivenUp) error {
 	return k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		switch {
@@ -105,8 +105,8 @@ func (k keptDisks) KeepVolume(ctx context.Context, scope Scope, disk regions.Giv
 	})
 }
 
-// keptClaim describes the claim that keeps a volume. Since it names the volume, it is bound at once, also if its class waits for a first
-// consumer; and no provisioner makes another one for it.
+// keptClaim returns the PVC that holds a retained PV. It sets volumeName, so it binds immediately, even with WaitForFirstConsumer, and
+// nothing is provisioned for it.
 func keptClaim(scope Scope, name string, volume *corev1.PersistentVolume) *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{
@@ -116,7 +116,7 @@ func keptClaim(scope Scope, name string, volume *corev1.PersistentVolume) *corev
 		},
 		Spec: corev1.PersistentVolumeClaimSpec{
 			VolumeName: volume.Name, AccessModes: volume.Spec.AccessModes, VolumeMode: volume.Spec.VolumeMode,
-			StorageClassName:          &volume.Spec.StorageClassName, // also if it is empty: otherwise the default class is filled in
+			StorageClassName:          &volume.Spec.StorageClassName, // set even if empty, to prevent defaulting
 			VolumeAttributesClassName: volume.Spec.VolumeAttributesClassName,
 			Resources: corev1.VolumeResourceRequirements{
 				Requests: corev1.ResourceList{corev1.ResourceStorage: *volume.Spec.Capacity.Storage()},
@@ -125,7 +125,7 @@ func keptClaim(scope Scope, name string, volume *corev1.PersistentVolume) *corev
 	}
 }
 
-// onDisk reads a disk of one of the scope's replicas, and has act decide.
+// onDisk checks that the recorded PVC belongs to a replica in the scope, reads the PVC and its PV, and calls act, retrying on conflicts.
 func (k keptDisks) onDisk(ctx context.Context, scope Scope, disk regions.GivenUp, act func(foundDisk) error) error {
 	if disk.Replica.Cluster != k.name || !disk.OfItsReplica(scope.Pools) {
 		return k.strange(scope, disk)
@@ -139,7 +139,7 @@ func (k keptDisks) onDisk(ctx context.Context, scope Scope, disk regions.GivenUp
 	})
 }
 
-// again repeats what reads and then writes, a few times, if the write finds that the controllers wrote in between.
+// again repeats a read-modify-write a few times if it races with a controller.
 func again(attempt func() error) (err error) {
 	const attempts = 5
 	for range attempts {
@@ -150,7 +150,6 @@ func again(attempt func() error) (err error) {
 	return err
 }
 
-// find reads the disk's claim and its volume.
 func (k keptDisks) find(ctx context.Context, scope Scope, disk regions.GivenUp) (foundDisk, error) {
 	d := foundDisk{scope: scope, disk: disk}
 	claim, err := k.claim(ctx, scope.Namespace, disk.Claim)

@@ -9,10 +9,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DiscardDisk gives the disk's volume its former reclaim policy back, deletes exactly the disk's claim, and tells what remains. The
-// caller repeats it until nothing is awaited. The claim is a kept one, or one of the disk's replica; it may be gone already.
+// DiscardDisk restores the PV's original reclaim policy, deletes the recorded PVC, and reports what remains. Call it repeatedly until
+// nothing is awaited. The PVC is a retained PVC or a replica's PVC, and may already be gone.
 //
-// A claim that has its replica's name is deleted also without rights on volumes: that is how it came to keep that name.
+// A PVC that still has its replica's name is deleted even without permissions on PVs, because their absence is why it was never renamed.
 func (k keptDisks) DiscardDisk(ctx context.Context, scope Scope, disk regions.GivenUp) (remains regions.Remains, err error) {
 	left := disk.OfItsReplica(scope.Pools)
 	err = again(func() error {
@@ -38,8 +38,8 @@ func (k keptDisks) DiscardDisk(ctx context.Context, scope Scope, disk regions.Gi
 	return remains, err
 }
 
-// reclaimAsBefore undoes what RetainVolume did. The same write gives a volume that still waits for its kept claim the UID of the claim that
-// is deleted: without one it would count as available, and nobody would reclaim it.
+// reclaimAsBefore undoes RetainVolume. If the PV is still reserved for its retained PVC, the same write sets the deleted PVC's UID in the
+// claimRef. Without a UID, the PV would be Available and never be reclaimed.
 func (k keptDisks) reclaimAsBefore(ctx context.Context, d *foundDisk) error {
 	note := d.note()
 	if note == nil || note.Reclaim == "" || d.disk.UID == "" {
@@ -76,7 +76,7 @@ func (d foundDisk) isBoundTo(other *corev1.PersistentVolumeClaim, note *keptNote
 	return other != nil && (string(other.UID) == note.UID || other.Spec.VolumeName == d.volume.Name && string(other.UID) != d.disk.UID)
 }
 
-// remains tells what is left of the disk; denied: its volume may not be read, or not be changed.
+// remains describes what remains of the PVC and PV. denied means that reading or patching the PV is forbidden.
 func (d foundDisk) remains(denied bool) regions.Remains {
 	volume := "PV " + regions.InLine(d.disk.Volume)
 	switch {
@@ -99,7 +99,7 @@ func (d foundDisk) remains(denied bool) regions.Remains {
 	return regions.Remains{Awaited: volume + " to be deleted by its provisioner" + regions.FinalizersSuffix(d.volume.Finalizers)}
 }
 
-// atProvider names the disk behind a volume as its provider does.
+// atProvider identifies the disk behind a PV in its provider's terms.
 func atProvider(volume *corev1.PersistentVolume) string {
 	switch source := volume.Spec.PersistentVolumeSource; {
 	case source.CSI != nil:

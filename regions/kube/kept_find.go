@@ -11,8 +11,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// FindRetainedVolumes fills state.Retained with the PVs that quorate set to Retain and that no kept PVC accounts for. If PVs may not be
-// listed, it reads those that the state ConfigMap names, and says so in state.NotLooked. A PV that may not be read is added as unverified.
+// FindRetainedVolumes fills state.Retained with the PVs that quorate set to Retain and that no retained PVC accounts for. If listing PVs
+// is forbidden, it reads those that the state ConfigMap names, and notes that in state.NotLooked. A PV that cannot be read is added as
+// unverified.
 func (k keptDisks) FindRetainedVolumes(ctx context.Context, scope Scope, state *regions.ClusterState) error {
 	var list *corev1.PersistentVolumeList
 	err := k.read(ctx, "list PersistentVolumes", func(ctx context.Context) (err error) {
@@ -54,8 +55,8 @@ func addIfRetained(scope Scope, state *regions.ClusterState, volume *corev1.Pers
 	}
 }
 
-// RestoreVolume undoes RetainVolume, provided that the disk's original PVC still exists and is not terminating. Otherwise the original
-// reclaim policy would destroy the data: it returns false, and the caller must finish retaining the PV, starting with RetainVolume.
+// RestoreVolume undoes RetainVolume, provided that the original PVC still exists and is not terminating. Otherwise the original reclaim
+// policy would destroy the data: it returns false, and the caller must finish retaining the PV, starting with RetainVolume.
 func (k keptDisks) RestoreVolume(ctx context.Context, scope Scope, disk regions.GivenUp) (restored bool, err error) {
 	err = k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		note := d.note()
@@ -78,5 +79,5 @@ func (k keptDisks) RestoreVolume(ctx context.Context, scope Scope, disk regions.
 	return restored && err == nil, err
 }
 
-// claimStays reports whether the disk's PVC exists and is not terminating.
+// claimStays reports whether the PVC exists and is not terminating.
 func (d foundDisk) claimStays() bool { return d.claim != nil && d.claim.DeletionTimestamp == nil }

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Retained PVs are restored, found and deleted among the real controllers.
+// These scenarios run against the real controllers.
 func TestRetainedVolumes(t *testing.T) {
 	t.Parallel()
 	for name, story := range map[string]func(*testing.T, *diskRig){
@@ -56,7 +56,7 @@ func unrestorableVolume(t *testing.T, r *diskRig) {
 	assert.Assert(t, r.volume() == nil)
 }
 
-// A forged record cannot have the PV of a running replica deleted under its kept name.
+// A forged state ConfigMap cannot get a running replica's PV deleted under the name of its retained PVC.
 func volumeInUse(t *testing.T, r *diskRig) {
 	r.through((*Cluster).RetainVolume)
 	forged := r.disk

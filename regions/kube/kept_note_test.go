@@ -14,7 +14,7 @@ import (
 const writtenNote = `{"deployment":"bank","replica":"usw1/bank-3","claim":"data-bank-3","uid":"0b7e-5f0c21d7","volume":"pv",` +
 	`"since":"2026-03-02T10:00:00Z","reclaimPolicy":"Delete"}`
 
-// A claim keeps a disk if it has the note as it is written, and the name that follows from it.
+// A retained PVC must have both the annotation and the name derived from it.
 func TestAssembleTellsKeptClaims(t *testing.T) {
 	t.Parallel()
 	claim := func(name, note string) *corev1.PersistentVolumeClaim {
@@ -54,7 +54,6 @@ func TestDiscardedDisksInTheRecord(t *testing.T) {
 	assert.Assert(t, !stays)
 }
 
-// tiedTo returns a volume that nodes reach which have one of these values of a label.
 func tiedTo(label string, values ...string) *corev1.PersistentVolume {
 	return &corev1.PersistentVolume{Spec: corev1.PersistentVolumeSpec{NodeAffinity: &corev1.VolumeNodeAffinity{
 		Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{

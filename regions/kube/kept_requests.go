@@ -17,7 +17,7 @@ func claimObject(namespace, name string) regions.ObjectRef {
 	return regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: namespace, Name: name}
 }
 
-// claim reads a claim; nil if there is none.
+// claim returns nil if the PVC does not exist.
 func (k keptDisks) claim(ctx context.Context, namespace, name string) (claim *corev1.PersistentVolumeClaim, err error) {
 	err = k.read(ctx, "get "+claimObject(namespace, name).String(), func(ctx context.Context) error {
 		found, err := k.clientset.CoreV1().PersistentVolumeClaims(namespace).Get(ctx, name, metav1.GetOptions{})
@@ -29,7 +29,7 @@ func (k keptDisks) claim(ctx context.Context, namespace, name string) (claim *co
 	return claim, unlessGone(err)
 }
 
-// volume reads a volume; nil if there is none.
+// volume returns nil if the PV does not exist.
 func (k keptDisks) volume(ctx context.Context, name string) (volume *corev1.PersistentVolume, err error) {
 	if name != "" {
 		err = k.read(ctx, "get PersistentVolume/"+name, func(ctx context.Context) error {
@@ -50,17 +50,16 @@ func unlessGone(err error) error {
 	return err
 }
 
-// fields are a part of a merge patch (RFC 7386), in which nil removes a field.
+// fields is part of a JSON merge patch (RFC 7386), in which nil removes a field.
 type fields = map[string]any
 
 const reclaimField = "persistentVolumeReclaimPolicy"
 
-// claimRef is the patch that points a volume at another claim of the same namespace.
+// claimRef returns the patch that points a PV at another PVC in the same namespace.
 func claimRef(name string, uid any) fields {
 	return fields{"name": name, "uid": uid, "resourceVersion": nil}
 }
 
-// patchVolume changes a volume if it is still as it was seen.
 func (k keptDisks) patchVolume(
 	ctx context.Context, seen *corev1.PersistentVolume, annotations, spec fields,
 ) (patched *corev1.PersistentVolume, err error) {
@@ -78,7 +77,6 @@ func (k keptDisks) patchVolume(
 	return patched, k.conflict(ref, err)
 }
 
-// deleteClaim deletes a claim if it is still as it was seen.
 func (k keptDisks) deleteClaim(ctx context.Context, seen *corev1.PersistentVolumeClaim) error {
 	ref := claimObject(seen.Namespace, seen.Name)
 	return k.conflict(ref, unlessGone(k.request(ctx, "delete "+ref.String(), func(ctx context.Context) error {

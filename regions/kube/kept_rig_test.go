@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// dying is a process that is killed as soon as it has sent one write, before it hears the answer.
+// dying simulates a process that is killed after sending one write, before it receives the response.
 type dying struct {
 	http.RoundTripper
 	dead bool
@@ -33,7 +33,7 @@ func (d *dying) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, errors.Join(errors.New("killed"), answer.Body.Close())
 }
 
-// diskRig is a replica with its disk, in a namespace of its own. Its claim waited for its first consumer.
+// diskRig is one replica in its own namespace, with a WaitForFirstConsumer PVC.
 type diskRig struct {
 	t      *testing.T
 	admin  *Cluster
@@ -60,7 +60,7 @@ func newDiskRig(t *testing.T) *diskRig {
 	return r
 }
 
-// neverFree looks at every version of the volume until the test ends: no claim that is made under the former name may get it.
+// neverFree watches the PV until the test ends, and fails if a new PVC with the original name could ever bind to it.
 func (r *diskRig) neverFree() {
 	volumes := r.admin.clientset.CoreV1().PersistentVolumes()
 	ctx := context.WithoutCancel(r.t.Context())
@@ -105,10 +105,10 @@ func (r *diskRig) volume() *corev1.PersistentVolume {
 	return volume
 }
 
-// diskCall is one of the calls that give a disk up.
+// diskCall is one of the methods that together retain a volume.
 type diskCall func(*Cluster, context.Context, Scope, regions.GivenUp) error
 
-// killed makes a call that dies after its first write, and tells whether it came to one.
+// killed runs call, and reports whether it reached a write and crashed.
 func (r *diskRig) killed(call diskCall) bool {
 	r.t.Helper()
 	r.life.dead = false
@@ -118,7 +118,7 @@ func (r *diskRig) killed(call diskCall) bool {
 	return r.life.dead
 }
 
-// through repeats a call that is killed after every write, until it has nothing left to write, and counts the writes.
+// through repeats call, crashing after every write, until it completes. It returns the number of writes.
 func (r *diskRig) through(call diskCall) (writes int) {
 	r.t.Helper()
 	for r.killed(call) {
@@ -128,14 +128,14 @@ func (r *diskRig) through(call diskCall) (writes int) {
 	return writes
 }
 
-// shrink ends the replica, and waits until its claim is gone.
+// shrink also waits until the PVC is gone.
 func (r *diskRig) shrink() {
 	r.t.Helper()
 	applyAs(r.t, r.admin, database(r.scope.Namespace, 0), "test", false)
 	eventually(r.t, "the PVC is deleted", func() bool { return r.claim(r.disk.Claim) == nil })
 }
 
-// discard deletes a disk, is killed after every write, and returns what stays.
+// discard discards a volume, crashing after every write, and returns the description of what remains.
 func (r *diskRig) discard(disk regions.GivenUp) string {
 	r.t.Helper()
 	var remains regions.Remains
@@ -148,7 +148,6 @@ func (r *diskRig) discard(disk regions.GivenUp) string {
 	return remains.Stays
 }
 
-// patchVolume changes the volume, as its administrator would.
 func (r *diskRig) patchVolume(patch string) {
 	r.t.Helper()
 	_, err := r.admin.clientset.CoreV1().PersistentVolumes().Patch(r.t.Context(), r.disk.Volume, types.MergePatchType, []byte(patch),

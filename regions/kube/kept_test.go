@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Disks are given up, kept and deleted among the real controllers, by a process that is killed after each of its writes.
+// These scenarios run against the real controllers, and the client crashes after each write.
 func TestKeptDisks(t *testing.T) {
 	t.Parallel()
 	for name, story := range map[string]func(*testing.T, *diskRig){
@@ -29,7 +29,7 @@ func TestKeptDisks(t *testing.T) {
 	}
 }
 
-// The StatefulSet makes a new claim of the same name while the former volume has none.
+// The StatefulSet creates a new PVC of the same name while the old PV is unbound.
 func replacedDisk(t *testing.T, r *diskRig) {
 	ctx, before := t.Context(), r.volume()
 	assert.ErrorIs(t, r.admin.GiveUpClaim(ctx, r.scope, r.disk), ErrChanged, "the PV would be deleted with its PVC")
@@ -39,7 +39,8 @@ func replacedDisk(t *testing.T, r *diskRig) {
 	eventually(t, "the replica has a new PV", func() bool {
 		state := r.state()
 		if len(state.Pods) == 1 && (r.disk.In(state) != nil || len(state.Claims) == 0) {
-			_ = r.admin.DeletePod(ctx, r.scope.Namespace, "db-0", state.Pods[0].UID, state.Pods[0].ResourceVersion) // or next time
+			// retried at the next poll
+			_ = r.admin.DeletePod(ctx, r.scope.Namespace, "db-0", state.Pods[0].UID, state.Pods[0].ResourceVersion)
 		}
 		return len(state.Claims) == 1 && state.Claims[0].UID != r.disk.UID && state.Claims[0].Phase == "Bound"
 	})
@@ -70,7 +71,7 @@ func replacedDisk(t *testing.T, r *diskRig) {
 	assert.Equal(t, r.through((*Cluster).KeepVolume), 0)
 }
 
-// The volume waits for a claim that was never made. As it is, nobody would reclaim it.
+// The PV is reserved for a PVC that was never created, so it would never be reclaimed.
 func halfKeptDisk(t *testing.T, r *diskRig) {
 	r.through((*Cluster).RetainVolume)
 	r.through((*Cluster).GiveUpClaim)
@@ -81,7 +82,7 @@ func halfKeptDisk(t *testing.T, r *diskRig) {
 	assert.Assert(t, r.volume() == nil)
 }
 
-// Somebody has deleted the kept claim by hand, while the disk's move is still on record. It is not made again, and the disk can be deleted.
+// The retained PVC is deleted manually while the membership change is still recorded. It is not recreated, and the PV can be discarded.
 func droppedDisk(t *testing.T, r *diskRig) {
 	r.through((*Cluster).RetainVolume)
 	r.through((*Cluster).GiveUpClaim)
@@ -110,10 +111,10 @@ func retainedDisk(t *testing.T, r *diskRig) {
 	assert.Assert(t, r.claim(kept.Claim) == nil)
 }
 
-// Whoever may write the record of one namespace gets at no volume of another, and has no disk deleted that is not kept.
+// Write access to one namespace's state ConfigMap must not affect PVs of other namespaces or unrelated PVCs.
 func forgedDisks(t *testing.T, r *diskRig) {
 	other := newDiskRig(t)
-	other.through((*Cluster).RetainVolume) // even its note fits
+	other.through((*Cluster).RetainVolume) // so that even its annotation matches
 	own := r.disk
 	forge := func(edit func(*regions.GivenUp)) regions.GivenUp { disk := own; edit(&disk); return disk }
 	discard := func(c *Cluster, ctx context.Context, scope Scope, disk regions.GivenUp) error {
@@ -146,7 +147,7 @@ func forgedDisks(t *testing.T, r *diskRig) {
 	}
 }
 
-// A claim that has its replica's name is deleted with rights in the namespace alone. A kept one is not, since its volume would stay.
+// Namespaced permissions suffice to delete a PVC with its replica's name, but not a retained PVC, whose PV would be left behind.
 func leftDisk(t *testing.T, r *diskRig) {
 	ctx, namespace, api := t.Context(), r.scope.Namespace, r.admin.clientset.RbacV1()
 	object := metav1.ObjectMeta{Name: "claims"}
@@ -165,7 +166,7 @@ func leftDisk(t *testing.T, r *diskRig) {
 	applyAs(t, r.admin, database(namespace, 0), "test", false)
 	var remains regions.Remains
 	eventually(t, "the PVC is deleted", func() bool {
-		remains, err = user.DiscardDisk(ctx, r.scope, r.disk) // refused until the server knows the role
+		remains, err = user.DiscardDisk(ctx, r.scope, r.disk) // forbidden until the RoleBinding takes effect
 		return err == nil && remains.Awaited == ""
 	})
 	assert.Assert(t, remains.Stays != "" && r.claim(r.disk.Claim) == nil, "%+v", remains)
@@ -175,7 +176,6 @@ func leftDisk(t *testing.T, r *diskRig) {
 	assert.Assert(t, refused, "%v", err)
 }
 
-// A second replica's volume lies on a node that the cluster no longer has.
 func strandedDisk(t *testing.T, r *diskRig) {
 	ctx, core := t.Context(), r.admin.clientset.CoreV1()
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: r.scope.Namespace}, Spec: r.volume().Spec}

@@ -5,9 +5,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// wellKnown are the kinds that every API server serves at exactly these places. All of them have been stable since
-// Kubernetes 1.25 or longer, and none may be removed within its major version (Kubernetes deprecation policy, rule 1).
-// Objects of these kinds need no discovery, whose answers take two round trips and are the largest that a cluster gives.
+// wellKnown are kinds that every API server serves. All have been stable since Kubernetes 1.25 or earlier, and cannot be removed within a
+// major version (Kubernetes deprecation policy, rule 1). They skip discovery, which takes two round trips and has large responses.
 var wellKnown = map[schema.GroupVersionKind]place{ //nolint:gochecknoglobals // constant
 	{Version: "v1", Kind: "Namespace"}:                                               {"namespaces", false},
 	{Version: "v1", Kind: "ConfigMap"}:                                               {"configmaps", true},
@@ -33,13 +32,12 @@ var wellKnown = map[schema.GroupVersionKind]place{ //nolint:gochecknoglobals // 
 	{Group: "autoscaling", Version: "v2", Kind: "HorizontalPodAutoscaler"}:           {"horizontalpodautoscalers", true},
 }
 
-// place is where the objects of a kind live.
 type place struct {
 	resource   string // plural
 	namespaced bool
 }
 
-// wellKnownMapping returns what discovery would say of a kind; nil if discovery has to be asked.
+// wellKnownMapping returns nil for a kind that requires discovery.
 func wellKnownMapping(kind schema.GroupVersionKind) *meta.RESTMapping {
 	at, known := wellKnown[kind]
 	if !known {

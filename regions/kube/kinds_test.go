@@ -4,7 +4,6 @@ import (
 	"testing"
 )
 
-// What is known without asking must be the same as discovery says.
 func TestWellKnownKindsAreWhereDiscoverySaysTheyAre(t *testing.T) {
 	t.Parallel()
 	c := newRig(t).open(t, Options{})

@@ -11,16 +11,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ErrKubeletsDenied says that these credentials may not ask a kubelet.
+// ErrKubeletsDenied means that the credentials lack the permission to query kubelets.
 var ErrKubeletsDenied = errors.New("no permission to query kubelets (nodes/proxy)")
 
-// mostSummary is how many bytes of a kubelet's answer are read. That of a node with 250 pods has about one million.
+// mostSummary limits a kubelet's response, which is about 1 MB for a node with 250 pods.
 const mostSummary = 8 << 20
 
-// kubelets asks the kubelets through the API server.
+// kubelets queries kubelets through the API server's node proxy.
 type kubelets struct{ *connection }
 
-// summary is what is read of k8s.io/kubelet/pkg/apis/stats/v1alpha1.Summary.
+// summary is a subset of k8s.io/kubelet/pkg/apis/stats/v1alpha1.Summary.
 type summary struct {
 	Pods []struct {
 		Volume []struct {
@@ -30,8 +30,8 @@ type summary struct {
 	}
 }
 
-// VolumeUse asks the kubelet of a node how full the volumes of a namespace are, by the names of their claims. It has no figures for
-// volumes that are not mounted, or whose driver tells none. The right for that (get nodes/proxy) is in no mode of `quorate rbac`.
+// VolumeUse returns the usage of a namespace's volumes on a node, by PVC name. It omits volumes that are not mounted or whose driver
+// reports no statistics. It requires get on nodes/proxy, which no mode of `quorate rbac` grants.
 func (k kubelets) VolumeUse(ctx context.Context, node, namespace string) (map[string]regions.VolumeUse, error) {
 	var read summary
 	if err := k.summary(ctx, node, &read); err != nil {
@@ -48,8 +48,8 @@ func (k kubelets) VolumeUse(ctx context.Context, node, namespace string) (map[st
 	return out, nil
 }
 
-// summary makes the request without client-go, which would repeat it, read a failure of any length, and follow a redirect with our
-// credentials: the answer is a node's, not the API server's.
+// summary bypasses client-go, because the response comes from a node and is not trusted. client-go would retry, read an unbounded error
+// body, and follow redirects with our credentials.
 func (k kubelets) summary(ctx context.Context, node string, into *summary) error {
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
@@ -67,13 +67,13 @@ func (k kubelets) summary(ctx context.Context, node string, into *summary) error
 	if err != nil {
 		return fmt.Errorf("the kubelet is unreachable: %w", err)
 	}
-	defer func() { _ = answer.Body.Close() }() // it was only read
+	defer func() { _ = answer.Body.Close() }()
 	switch answer.StatusCode {
 	case http.StatusOK:
 	case http.StatusForbidden:
 		return ErrKubeletsDenied
 	default:
-		said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // what could be read is enough for a log
+		said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // a partial body is enough for the log
 		k.log.DebugContext(ctx, "the kubelet returned no volume statistics", "node", node, "answer", string(said))
 		return fmt.Errorf("the kubelet returned no volume statistics (HTTP status %d)", answer.StatusCode)
 	}

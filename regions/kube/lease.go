@@ -13,32 +13,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// HolderAnnotation tells people who the holder of a Lease is: host, command and start.
+// HolderAnnotation describes a Lease's holder for display: host, command and start time.
 const HolderAnnotation = "quorate.dev/holder"
 
-// leaseAttempts bounds how often a Lease is read again after losing a race for it.
+// leaseAttempts limits the retries after a conflict.
 const leaseAttempts = 5
 
-// LeaseRequest says who wants a Lease, and for how long without renewal.
+// LeaseRequest specifies the holder and duration of a Lease.
 type LeaseRequest struct {
 	Holder   string // unique to one run
-	Info     string // for people; no secrets; may be empty
+	Info     string // optional description for display; must not contain secrets
 	Duration time.Duration
-	// Ended is a holder that is known to have ended: its Lease is free at once.
+	// Ended is a holder that is known to have exited. Its Lease can be taken immediately.
 	Ended string
-	// Term is written into the Lease; nil: what is there stays.
+	// Term is written to the Lease. If it is nil, the existing term is preserved.
 	Term *regions.Term
 }
 
-// leases takes, renews and gives up Leases.
+// leases acquires, renews and releases Leases.
 type leases struct {
 	*connection
 	clock *leaseClock
 }
 
-// leaseClock remembers when this process first saw each Lease as it is now. The
-// times in a Lease are the holder's, whose clock may be off: what counts is how
-// long we saw it unchanged (as in client-go's leaderelection).
+// leaseClock records when this process first observed each Lease in its current state. The holder's clock may be skewed, so expiry is
+// measured from that observation, as in client-go's leaderelection.
 type leaseClock struct {
 	mu   sync.Mutex
 	seen map[string]observedLease
@@ -51,7 +50,7 @@ type observedLease struct {
 	since       time.Time
 }
 
-// unchangedSince notes a look at a Lease, and returns since when it has been as it is.
+// unchangedSince records an observation, and returns when the Lease was first observed in this state.
 func (k *leaseClock) unchangedSince(lease string, state regions.LeaseState, now time.Time) time.Time {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -66,11 +65,11 @@ func (k *leaseClock) unchangedSince(lease string, state regions.LeaseState, now 
 	return now
 }
 
-// AcquireLease takes a coordination.k8s.io/v1 Lease, and makes it if there is none, by compare and swap on its
-// resourceVersion. It looks once: while somebody else has the Lease, the error is a Held, and it is to be called again, at
-// the latest when Held.Expires has come. A Lease expires when this process has seen it unchanged for its whole duration
-// (the request's, if it names none); a released one is free at once. The epoch of a new holder is Transitions, one more
-// than before; a Lease that is already ours keeps its epoch.
+// AcquireLease acquires or creates a Lease by compare-and-swap on its resourceVersion. It does not wait: while another holder has the
+// Lease, it returns a LeaseHeldError, and the caller should retry no later than its Expires time.
+//
+// A Lease expires once this process has observed it unchanged for its whole duration; a released Lease is free immediately. A new holder
+// increments Transitions, which is its epoch. Acquiring a Lease again keeps the epoch.
 func (l leases) AcquireLease(
 	ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time,
 ) (regions.LeaseState, error) {
@@ -85,20 +84,18 @@ func (l leases) AcquireLease(
 	})
 }
 
-// lifetime returns how long a Lease lasts without renewal. The request decides if the Lease names no duration, which is
-// optional in coordination.k8s.io/v1: such a Lease is not free for all. It also decides if the Lease names one that is far
-// longer than anybody asks for: no run wrote that, and it would keep everybody out for ever.
+// lifetime returns how long a Lease lasts without renewal. It uses the requested duration if the Lease has none, since the field is
+// optional, or an implausibly long one, which would lock out all runs indefinitely.
 func lifetime(state regions.LeaseState, request LeaseRequest) time.Duration {
-	const most = 10 // times what is asked for now
+	const most = 10 // times the requested duration
 	if state.DurationSeconds <= 0 || state.DurationSeconds > most*int(request.Duration/time.Second) {
 		return request.Duration
 	}
 	return time.Duration(state.DurationSeconds) * time.Second
 }
 
-// SightLease notes that the Lease was seen in this state at this time. AcquireLease
-// counts from the first sighting, so a caller that looks at all clusters first waits
-// for dead holders in all of them at once and not one after another.
+// SightLease records an observation of a Lease. AcquireLease measures expiry from the first observation, so observing all clusters first
+// lets the Leases of a dead holder expire in parallel.
 func (l leases) SightLease(namespace, name string, state regions.LeaseState, now time.Time) {
 	l.clock.unchangedSince(namespace+"/"+name, state, now)
 }
@@ -111,7 +108,6 @@ func (r LeaseRequest) check() error {
 	return nil
 }
 
-// take writes the request into a Lease.
 func (r LeaseRequest) take(lease *coordinationv1.Lease, now time.Time) error {
 	state := leaseState(lease)
 	stamp := metav1.NewMicroTime(now)
@@ -123,7 +119,7 @@ func (r LeaseRequest) take(lease *coordinationv1.Lease, now time.Time) error {
 	seconds := int32((r.Duration + time.Second - 1) / time.Second)
 	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds, lease.Spec.RenewTime = &r.Holder, &seconds, &stamp
 	if r.Info == "" {
-		delete(lease.Annotations, HolderAnnotation) // it would name the holder before
+		delete(lease.Annotations, HolderAnnotation) // it would describe the previous holder
 	} else {
 		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, HolderAnnotation, r.Info)
 	}
@@ -134,7 +130,7 @@ func (r LeaseRequest) take(lease *coordinationv1.Lease, now time.Time) error {
 	return setTerm(lease, *r.Term)
 }
 
-// RenewLease extends a Lease that is ours; if it is not, the error is a LeaseLost.
+// RenewLease extends a Lease. It returns a LeaseLost if the request's holder no longer holds it.
 func (l leases) RenewLease(
 	ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time,
 ) (regions.LeaseState, error) {
@@ -149,8 +145,8 @@ func (l leases) RenewLease(
 	})
 }
 
-// ReleaseLease frees a Lease that is ours, and keeps its count of holders, so that the next epoch is higher. If it is not
-// ours, the error is a LeaseLost.
+// ReleaseLease clears the holder but keeps the transition count, so that the next epoch is higher. It returns a LeaseLost if holder no
+// longer holds the Lease.
 func (l leases) ReleaseLease(ctx context.Context, namespace, name, holder string, now func() time.Time) error {
 	_, err := l.swapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
 		if err := l.ours(lease, namespace, name, holder); err != nil {
@@ -171,8 +167,8 @@ func (l leases) ours(lease *coordinationv1.Lease, namespace, name, holder string
 	return nil
 }
 
-// swapLease reads a Lease, lets edit change it or refuse, and writes it back if nobody
-// else wrote meanwhile; after a lost race it begins again. A Lease that does not exist is given to edit empty.
+// swapLease reads a Lease, calls edit and writes the result, starting over after a conflict. If the Lease does not exist, edit receives
+// an empty one.
 func (l leases) swapLease(ctx context.Context, namespace, name string, edit func(*coordinationv1.Lease) error) (regions.LeaseState, error) {
 	var last error
 	for range leaseAttempts {
@@ -219,7 +215,7 @@ func (l leases) updateLease(ctx context.Context, lease *coordinationv1.Lease) (w
 	return written, err
 }
 
-// getLease reads a Lease; nil if it does not exist.
+// getLease returns nil if the Lease does not exist.
 func (l leases) getLease(ctx context.Context, namespace, name string) (*coordinationv1.Lease, error) {
 	var lease *coordinationv1.Lease
 	err := l.read(ctx, fmt.Sprintf("get Lease/%s/%s", namespace, name), func(ctx context.Context) (err error) {
@@ -235,7 +231,7 @@ func (l leases) getLease(ctx context.Context, namespace, name string) (*coordina
 	return lease, nil
 }
 
-// readLease returns the state of a Lease; nil if it does not exist.
+// readLease returns nil if the Lease does not exist.
 func (l leases) readLease(ctx context.Context, namespace, name string) (*regions.LeaseState, error) {
 	lease, err := l.getLease(ctx, namespace, name)
 	if err != nil || lease == nil {

@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// takenBy returns who keeps a request out of a Lease; nil: nobody. A holder counts as dead when this process has seen its
-// Lease unchanged for its whole duration; one that is known to have ended counts as dead at once.
+// takenBy returns an error if another live holder has the Lease. A holder is dead if it is request.Ended, or if this process has observed
+// its Lease unchanged for the whole duration.
 func (l leases) takenBy(lease *coordinationv1.Lease, request LeaseRequest, now time.Time) *Held {
 	state, key := leaseState(lease), lease.Namespace+"/"+lease.Name
 	if state.Holder == "" || state.Holder == request.Holder || state.Holder == request.Ended {
@@ -24,8 +24,7 @@ func (l leases) takenBy(lease *coordinationv1.Lease, request LeaseRequest, now t
 	return &Held{Cluster: l.name, Lease: key, Holder: state.Holder, Info: state.HolderInfo, Expires: expires}
 }
 
-// EndLease deletes a Lease for good. While somebody may still have it, the error is a Held, and it is to be called again,
-// as AcquireLease is. It is no error if the Lease does not exist.
+// EndLease deletes a Lease, if it exists. Like AcquireLease, it returns a LeaseHeldError while another holder may still be alive.
 func (l leases) EndLease(ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time) error {
 	var last error
 	for range leaseAttempts {

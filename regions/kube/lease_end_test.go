@@ -7,7 +7,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A Lease is deleted once nobody can have it any more.
 func TestLeaseIsEnded(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -27,7 +26,7 @@ func TestLeaseIsEnded(t *testing.T) {
 		assert.NilError(t, err)
 		assert.Assert(t, left == nil)
 	}
-	ended(request) // there is none
+	ended(request) // the Lease does not exist yet
 	inUse()
 	ended(LeaseRequest{Duration: request.Duration, Ended: "run-1"})
 	inUse()

@@ -13,16 +13,16 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// listing is what the deployment's namespace has of the resources that matter to a rollout.
+// listing holds the objects in the deployment's namespace that are relevant to a rollout.
 type listing struct {
 	sets      []*appsv1.StatefulSet
 	revisions []*appsv1.ControllerRevision
 	pods      []*corev1.Pod
 	claims    []*corev1.PersistentVolumeClaim
-	seen      map[string]string // resource → resourceVersion up to which it was seen
+	seen      map[string]string // by plural resource name
 }
 
-// add sorts an object into its list; objects of other types are ignored.
+// add appends an object to the slice for its type, and ignores other types.
 func (l *listing) add(object any) {
 	switch o := object.(type) {
 	case *appsv1.StatefulSet:
@@ -36,18 +36,17 @@ func (l *listing) add(object any) {
 	}
 }
 
-// resource is one kind of object in a namespace, to be listed and watched.
+// resource lists and watches one resource in a namespace.
 type resource struct {
-	name   string // plural, as in Seen
+	name   string // plural
 	sample runtime.Object
 	list   func(context.Context, metav1.ListOptions) (runtime.Object, error)
 	watch  func(context.Context, metav1.ListOptions) (watch.Interface, error)
 }
 
-// workloads lists what StatefulSets consist of: themselves, their revisions, pods and claims.
+// workloads lists StatefulSets, ControllerRevisions, pods and PVCs.
 type workloads struct{ *connection }
 
-// resources returns the resources of a listing.
 func (w workloads) resources(namespace string) []resource {
 	apps, core := w.clientset.AppsV1(), w.clientset.CoreV1()
 	sets, revisions := apps.StatefulSets(namespace), apps.ControllerRevisions(namespace)
@@ -60,7 +59,7 @@ func (w workloads) resources(namespace string) []resource {
 	}
 }
 
-// lister forgets the type of a typed client's List. If that fails, it returns no object at all, not an interface around a nil pointer.
+// lister adapts a typed List function. On errors it returns a nil interface, not a typed nil pointer.
 func lister[T runtime.Object](
 	list func(context.Context, metav1.ListOptions) (T, error),
 ) func(context.Context, metav1.ListOptions) (runtime.Object, error) {
@@ -73,8 +72,8 @@ func lister[T runtime.Object](
 	}
 }
 
-// list reads every resource at its latest resourceVersion, all at once. The lists are not of one instant: if a StatefulSet came or went
-// between them, they are read again, since pods that run on would seem to go with their owner.
+// list runs consistent lists of all resources concurrently. The lists are not atomic, so it repeats them once if an owner is missing.
+// Otherwise orphaned pods could appear to be deleted along with their StatefulSet.
 func (w workloads) list(ctx context.Context, namespace string) (listing, error) {
 	l, err := w.listOnce(ctx, namespace)
 	if err != nil || !l.lacksOwner() {
@@ -83,7 +82,7 @@ func (w workloads) list(ctx context.Context, namespace string) (listing, error) 
 	return w.listOnce(ctx, namespace)
 }
 
-// lacksOwner reports whether a pod or a revision that is not being deleted belongs to a StatefulSet that the listing does not have.
+// lacksOwner reports whether a non-terminating pod or revision is owned by a StatefulSet that was not listed.
 func (l listing) lacksOwner() bool {
 	lacks := func(object metav1.Object) bool {
 		owner := metav1.GetControllerOf(object)

@@ -11,7 +11,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 )
 
-// Pods or revisions are listed before the garbage collector lets go of them, and StatefulSets after it has finished.
+// Pods or revisions are listed before the garbage collector orphans them, and StatefulSets after it has finished.
 func TestAListingAcrossADeletion(t *testing.T) {
 	t.Parallel()
 	free := metav1.ObjectMeta{Namespace: "db", Name: "db-1", Labels: map[string]string{appsv1.StatefulSetPodNameLabel: "db-1"}}

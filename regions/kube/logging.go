@@ -11,26 +11,24 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// logged makes client-go log to our logger instead of to a process-wide one.
+// logged directs client-go's logs to the connection's logger instead of the global klog.
 func (c *connection) logged(ctx context.Context) context.Context {
 	return klog.NewContext(ctx, c.logger())
 }
 
 func (c *connection) logger() klog.Logger { return logr.FromSlogHandler(quiet{c.log.Handler()}) }
 
-// quiet passes everything on at level Debug at most: client-go logs as an error what it also returns as one, and people are
-// told the returned one.
+// quiet lowers all records to level Debug, because client-go logs errors that it also returns.
 type quiet struct{ next slog.Handler }
 
 var _ slog.Handler = quiet{}
 
-// Enabled tells whether a message of this level would be passed on. Those below Debug never are: there client-go logs the
-// bodies of requests and answers, with the tokens in them.
+// Enabled rejects levels below Debug, at which client-go logs request and response bodies, including tokens.
 func (q quiet) Enabled(ctx context.Context, level slog.Level) bool {
 	return level >= slog.LevelDebug && q.next.Enabled(ctx, slog.LevelDebug)
 }
 
-// Handle passes a message on. It asks Enabled itself: logr does not when it logs an error.
+// Handle checks Enabled itself, because logr does not for errors.
 func (q quiet) Handle(ctx context.Context, record slog.Record) error {
 	if !q.Enabled(ctx, record.Level) {
 		return nil
@@ -39,13 +37,13 @@ func (q quiet) Handle(ctx context.Context, record slog.Record) error {
 	return q.next.Handle(ctx, record)
 }
 
-// WithAttrs is quiet about more attributes.
+// WithAttrs implements slog.Handler.
 func (q quiet) WithAttrs(attrs []slog.Attr) slog.Handler { return quiet{q.next.WithAttrs(attrs)} }
 
-// WithGroup is quiet within a group.
+// WithGroup implements slog.Handler.
 func (q quiet) WithGroup(name string) slog.Handler { return quiet{q.next.WithGroup(name)} }
 
-// warnings logs each distinct warning of an API server once.
+// warnings logs each distinct API server warning once.
 type warnings struct {
 	log  *slog.Logger
 	mu   sync.Mutex
@@ -54,7 +52,7 @@ type warnings struct {
 
 var _ rest.WarningHandlerWithContext = (*warnings)(nil)
 
-// HandleWarningHeaderWithContext takes a Warning header; Kubernetes sends only code 299 (KEP-1693).
+// HandleWarningHeaderWithContext handles a Warning header. Kubernetes only sends code 299 (KEP-1693).
 func (w *warnings) HandleWarningHeaderWithContext(ctx context.Context, code int, _, text string) {
 	const miscellaneousPersistent = 299
 	if code != miscellaneousPersistent || text == "" {
@@ -73,16 +71,15 @@ func (w *warnings) HandleWarningHeaderWithContext(ctx context.Context, code int,
 	}
 }
 
-// warned is the context key of a collected: it gets the warnings of the requests, instead of the log.
+// warned is the context key of a warningCollector, which receives warnings instead of the log.
 type warned struct{}
 
-// collected are the distinct warnings of some requests.
 type collected struct {
 	mu    sync.Mutex
 	texts []string
 }
 
-// collecting returns a context, and where the warnings of its requests are collected.
+// collecting returns a context whose requests report their warnings to the returned collector.
 func collecting(ctx context.Context) (context.Context, *collected) {
 	said := &collected{}
 	return context.WithValue(ctx, warned{}, said), said
@@ -96,7 +93,6 @@ func (c *collected) add(text string) {
 	}
 }
 
-// sorted returns the warnings so far.
 func (c *collected) sorted() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// replicaOf tells which replica of the pools a pod is: by the StatefulSet that owns it, and its index label (Kubernetes
-// 1.28) or the number in its name. A pod that no StatefulSet owns is recognised by its name, if a StatefulSet made it.
+// replicaOf identifies a pod's replica by its owning StatefulSet and its pod-index label (Kubernetes 1.28) or name suffix. A pod without
+// such an owner is identified by its name, if a StatefulSet created it.
 func replicaOf(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	owner := metav1.GetControllerOf(pod)
 	if owner == nil || owner.Kind != "StatefulSet" {
@@ -35,8 +35,8 @@ func replicaOf(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	return regions.ReplicaID{Pool: owner.Name, Ordinal: ordinal}, true
 }
 
-// formerReplica returns the replica that a pod was made as. The pod must have the label with its own name that StatefulSets
-// give, or a volume claim of that replica: others may call their pods as they like.
+// formerReplica returns the replica that a pod was created as. Any pod can have a matching name, so it must also have the StatefulSet
+// pod-name label or mount a PVC of that replica.
 func formerReplica(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	dash := strings.LastIndexByte(pod.Name, '-')
 	if dash < 0 || !slices.Contains(pools, pod.Name[:dash]) {
@@ -50,7 +50,7 @@ func formerReplica(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	return regions.ReplicaID{Pool: pod.Name[:dash], Ordinal: ordinal}, mounts || pod.Labels[appsv1.StatefulSetPodNameLabel] == pod.Name
 }
 
-// claimsOf returns the volume claims that a pod mounts, sorted.
+// claimsOf returns the sorted names of the PVCs that a pod mounts.
 func claimsOf(pod *corev1.Pod) []string {
 	var out []string
 	for _, volume := range pod.Spec.Volumes {
@@ -62,8 +62,8 @@ func claimsOf(pod *corev1.Pod) []string {
 	return out
 }
 
-// belongs tells to whom a replica's pod belongs, by the StatefulSets that exist. If the pod's owner is gone, or is going
-// and takes its pods along, Kubernetes deletes the pod: it ends as surely as one that is being deleted.
+// belongs reports whether a replica's pod is orphaned, or will be garbage-collected because its StatefulSet is gone or is being deleted
+// with cascading.
 func belongs(pod *corev1.Pod, pool string, sets []*appsv1.StatefulSet) (loose *regions.LoosePod, ends bool) {
 	owner := metav1.GetControllerOf(pod)
 	switch {
@@ -87,7 +87,7 @@ func belongs(pod *corev1.Pod, pool string, sets []*appsv1.StatefulSet) (loose *r
 	}
 	lacks := lackedLabels(pod, sets[i].Spec.Selector)
 	if len(lacks) == 0 {
-		return nil, false // its set is about to adopt it
+		return nil, false // the StatefulSet is about to adopt the pod
 	}
 	return loosePod(pod, "", lacks), false
 }
@@ -96,7 +96,7 @@ func loosePod(pod *corev1.Pod, owner string, lacks []string) *regions.LoosePod {
 	return &regions.LoosePod{Owner: owner, Lacks: lacks, Labels: pod.Labels, Claims: claimsOf(pod)}
 }
 
-// lackedLabels returns what a selector asks for and a pod does not have, sorted.
+// lackedLabels returns the sorted requirements of a selector that the pod's labels do not meet.
 func lackedLabels(pod *corev1.Pod, selector *metav1.LabelSelector) []string {
 	if selector == nil {
 		return nil
@@ -117,7 +117,7 @@ func lackedLabels(pod *corev1.Pod, selector *metav1.LabelSelector) []string {
 	return out
 }
 
-// standing splits the scope's sets of a listing: it returns those that stay, and the names of those that are being deleted.
+// standing returns the pools' active StatefulSets, and the names of the terminating ones.
 func standing(sets []*appsv1.StatefulSet, pools []string) (stay []*appsv1.StatefulSet, ending []string) {
 	for _, set := range sets {
 		switch {
@@ -132,7 +132,8 @@ func standing(sets []*appsv1.StatefulSet, pools []string) (stay []*appsv1.Statef
 	return stay, ending
 }
 
-// looseRevisions returns the pools' ControllerRevisions without an owner, oldest first. A StatefulSet names its revisions after itself.
+// looseRevisions returns the pools' ControllerRevisions that have no owner, oldest first. They are matched by the StatefulSet's name
+// prefix.
 func looseRevisions(all []*appsv1.ControllerRevision, pools []string) []regions.Revision {
 	var out []regions.Revision
 	for _, revision := range all {

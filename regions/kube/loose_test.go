@@ -24,7 +24,6 @@ func ownedPod(kind, name, uid string) *corev1.Pod {
 	return pod
 }
 
-// What becomes of a pod depends on who owns it, and on what became of the owner.
 func TestBelongs(t *testing.T) {
 	t.Parallel()
 	now := metav1.Now()
@@ -83,7 +82,7 @@ func TestBelongs(t *testing.T) {
 	}
 }
 
-// A pod without an owner is a replica if a StatefulSet made it: others may call theirs as they like.
+// A matching name is not enough: an ownerless pod is only a replica if a StatefulSet created it.
 func TestFormerReplica(t *testing.T) {
 	t.Parallel()
 	claimed := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "big-db-12"}}

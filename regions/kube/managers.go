@@ -18,8 +18,8 @@ func partitionPath() fieldpath.Path {
 	return fieldpath.MakePathOrDie("spec", "updateStrategy", "rollingUpdate", "partition")
 }
 
-// owners returns the managers of one field, sorted, with those that wrote it through a subresource (such as scale). An
-// entry that cannot be read owns nothing.
+// owners returns the sorted managers of a field, including those that wrote through a subresource such as scale. It skips unparsable
+// entries.
 func owners(managed []metav1.ManagedFieldsEntry, path fieldpath.Path) []string {
 	var names []string
 	for _, entry := range managed {
@@ -31,7 +31,8 @@ func owners(managed []metav1.ManagedFieldsEntry, path fieldpath.Path) []string {
 	return slices.Compact(names)
 }
 
-// writtenAt returns when a field's managers, or the one named, last wrote; zero if nothing tells.
+// writtenAt returns when the given manager of a field last wrote, or any of its managers if manager is empty. It returns zero if that is
+// unknown.
 func writtenAt(managed []metav1.ManagedFieldsEntry, path fieldpath.Path, manager string) time.Time {
 	var last time.Time
 	for _, entry := range managed {
@@ -43,7 +44,7 @@ func writtenAt(managed []metav1.ManagedFieldsEntry, path fieldpath.Path, manager
 	return last
 }
 
-// managersOf returns all managers of an object, sorted.
+// managersOf returns the sorted names of an object's field managers.
 func managersOf(object metav1.Object) []string {
 	var names []string
 	for _, entry := range object.GetManagedFields() {
@@ -62,7 +63,7 @@ func fieldSet(entry metav1.ManagedFieldsEntry) (*fieldpath.Set, bool) {
 	return set, err == nil
 }
 
-// ownedPath finds, among the fields of a conflict's manager, the path that the conflict names as text.
+// ownedPath returns the path, among those that manager owns, whose string form is field.
 func ownedPath(managed []metav1.ManagedFieldsEntry, manager, field string) (fieldpath.Path, bool) {
 	var found fieldpath.Path
 	for _, entry := range managed {
@@ -79,7 +80,7 @@ func ownedPath(managed []metav1.ManagedFieldsEntry, manager, field string) (fiel
 	return found, found != nil
 }
 
-// ownership returns who owns which fields, without the times.
+// ownership returns the fields of each managedFields entry, without timestamps.
 func ownership(object metav1.Object) map[string]string {
 	owned := map[string]string{}
 	for _, entry := range object.GetManagedFields() {
@@ -92,14 +93,13 @@ func ownership(object metav1.Object) map[string]string {
 	return owned
 }
 
-// sameAt tells whether two objects have the same value at a path.
 func sameAt(path fieldpath.Path, a, b map[string]any) bool {
 	valueA, okA := valueAt(path, a)
 	valueB, okB := valueAt(path, b)
 	return okA && okB && reflect.DeepEqual(valueA, valueB)
 }
 
-// valueAt walks a path through fields, keyed list items, set items and indexes.
+// valueAt follows a path through fields, keyed list items, set items and indexes.
 func valueAt(path fieldpath.Path, in any) (any, bool) {
 	for _, element := range path {
 		if element.FieldName != nil {
@@ -125,7 +125,7 @@ func valueAt(path fieldpath.Path, in any) (any, bool) {
 	return in, true
 }
 
-// isElement tells whether a list item is the one that a path element names by key or by value.
+// isElement reports whether a path element selects a list item by key or by value.
 func isElement(element fieldpath.PathElement, item any) bool {
 	if element.Value != nil {
 		return value.Equals(*element.Value, value.NewValueInterface(item))

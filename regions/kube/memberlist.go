@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// memberLists keeps the ConfigMap from which replicas with empty disks learn of the database's members.
+// memberLists stores the ConfigMap from which replicas with empty volumes learn the database's members.
 type memberLists struct{ *connection }
 
-// readMemberList reads the list, if the scope has one.
+// readMemberList returns nil if the scope has no member list.
 func (m memberLists) readMemberList(ctx context.Context, scope Scope) (*regions.MemberList, error) {
 	if !scope.MemberList {
 		return nil, nil //nolint:nilnil // not looked at
@@ -27,8 +27,8 @@ func (m memberLists) readMemberList(ctx context.Context, scope Scope) (*regions.
 	}, nil
 }
 
-// WriteMemberList writes the list if the ConfigMap still has the list's resourceVersion, or creates the ConfigMap if that is empty.
-// Otherwise the error is a Changed: a run that wakes up late opens no list that another one has closed.
+// WriteMemberList updates the ConfigMap if it still has the list's resourceVersion, or creates it if that is empty. Otherwise it returns
+// an ObjectChangedError, so that a stalled run cannot reopen a list that another run has closed.
 func (m memberLists) WriteMemberList(ctx context.Context, namespace, deployment string, list regions.MemberList) error {
 	stored := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Pods read the list of members by the name of its ConfigMap and by its keys, and later versions have to know a closed one.
+// The format must be stable: pods depend on the ConfigMap's name and keys, and later versions must recognise a closed list.
 func TestMemberListAsWritten(t *testing.T) {
 	t.Parallel()
 	first, second := regions.ReplicaID{Cluster: "use1", Pool: "bank"}, regions.ReplicaID{Cluster: "usw1", Pool: "bank"}
@@ -35,6 +35,6 @@ func TestMemberListAsWritten(t *testing.T) {
 		read, err := cluster.readMemberList(t.Context(), Scope{Deployment: "bank", Namespace: "db", MemberList: true})
 		assert.NilError(t, err)
 		assert.Assert(t, read.State == c.state && read.List == c.text, "%+v", read)
-		assert.ErrorIs(t, cluster.WriteMemberList(t.Context(), "db", "bank", c.list), ErrChanged) // it took the list for missing
+		assert.ErrorIs(t, cluster.WriteMemberList(t.Context(), "db", "bank", c.list), ErrChanged) // an empty resourceVersion means create
 	}
 }

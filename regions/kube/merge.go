@@ -11,16 +11,15 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// typeConverter knows how the lists and maps of built-in kinds are merged. Its schema takes a moment to read, and only
-// comparisons without a dry run need it.
+// typeConverter holds the merge schema of the built-in kinds. It is loaded lazily, because that is slow and only client-side comparisons
+// need it.
 var typeConverter = sync.OnceValue(func() managedfields.TypeConverter { //nolint:gochecknoglobals // constant
 	return applyconfigurations.NewTypeConverter(scheme.Scheme)
 })
 
-// merged returns what applying an object as ManagerQuorate would make of the live one (nil: there is none), without the API
-// server: fields that others own stay, fields that only quorate owned and no longer names are null, and values are spelt as
-// the server spells them. It lacks what the server would fill in where a list or map is replaced as a whole, and what
-// webhooks do. Kinds that are not built in are left as they are written.
+// merged predicts the result of an apply as ManagerQuorate without the API server. live is nil for a new object. Fields of other managers
+// are kept, fields that quorate stops applying become null, and values are normalised. The result lacks webhook mutations and the
+// defaults inside atomic lists and maps. Custom resources are returned as written.
 func merged(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	if live == nil {
 		return normalised(object)
@@ -32,7 +31,7 @@ func merged(object, live *unstructured.Unstructured) *unstructured.Unstructured 
 	return withRolloutOf(after, live)
 }
 
-// applied does a forced server-side apply without a server.
+// applied runs a forced apply with apimachinery's field manager.
 func applied(object, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind()
 	before, err := scheme.Scheme.New(kind)
@@ -63,8 +62,8 @@ func applied(object, live *unstructured.Unstructured) (*unstructured.Unstructure
 	return &unstructured.Unstructured{Object: content}, nil
 }
 
-// showRemoved puts null where a field of the live object, or what contains it, is no longer there: a field that is merely
-// missing may be one that the server fills in. If an item of a list is removed, that shows by itself.
+// showRemoved sets a removed field, or its removed parent, to null, because a field that is merely absent could be defaulted by the
+// server. Removed list items need no marker.
 func showRemoved(path fieldpath.Path, live, after map[string]any) {
 	for i, element := range path {
 		if element.FieldName == nil {
@@ -83,7 +82,7 @@ func showRemoved(path fieldpath.Path, live, after map[string]any) {
 	}
 }
 
-// noDefaults fills in nothing: only the API server has the defaults of built-in kinds.
+// noDefaults sets no defaults, because only the API server has those of the built-in kinds.
 type noDefaults struct{}
 
 // Default implements runtime.ObjectDefaulter.

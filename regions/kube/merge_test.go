@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// liveSet is a StatefulSet as an API server has it: quorate has applied it, kubectl has set one variable of the database.
+// liveSet was applied by quorate, and has one environment variable added by kubectl.
 const liveSet = `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name":"db","namespace":"n","uid":"u","resourceVersion":"7","managedFields":[
  {"manager":"quorate","operation":"Apply","apiVersion":"apps/v1","fieldsType":"FieldsV1","fieldsV1":{"f:spec":{"f:template":{"f:spec":{"f:nodeSelector":{"f:disk":{}},"f:containers":{"k:{\"name\":\"db\"}":{".":{},"f:name":{},"f:image":{},
   "f:resources":{"f:requests":{"f:cpu":{},"f:memory":{}}},"f:env":{"k:{\"name\":\"OURS\"}":{".":{},"f:name":{},"f:value":{}}}}}}}}}},
@@ -16,11 +16,11 @@ const liveSet = `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name"
   "containers":[{"name":"db","image":"db:v1","imagePullPolicy":"IfNotPresent","terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File","resources":{"requests":{"cpu":"1","memory":"1Gi"}},
    "env":[{"name":"OURS","value":"1"},{"name":"THEIRS","value":"2"}]}]}}}}`
 
-// What is applied differs from what is live only in what it says, and not in how it says it.
+// Only semantic changes appear in the result, not differences in notation.
 func TestMerged(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		container, spec string // of the pod, beside what is the same
+		container, spec string // additional JSON fields of the container and the pod
 		change          func(spec, container map[string]any)
 	}{
 		"the same": {
@@ -72,7 +72,6 @@ func TestMerged(t *testing.T) {
 	}
 }
 
-// Kinds that are not built in, and malformed objects, are compared as they are written.
 func TestMergedAsWritten(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

@@ -9,11 +9,10 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// mirror is the latest known content of one resource, kept by a reflector. Unlike an
-// informer's store it knows up to which resourceVersion its content goes.
+// mirror is a reflector's store for one resource. Unlike an informer's store, it tracks the resourceVersion of its content.
 type mirror struct {
 	mu      sync.Mutex
-	objects map[string]metav1.Object // by name; never changed once here
+	objects map[string]metav1.Object // by name; treated as immutable
 	version string
 	synced  bool
 	changed func()
@@ -24,15 +23,15 @@ var (
 	_ cache.ReflectorBookmarkStore = (*mirror)(nil)
 )
 
-// Add keeps an object and its resourceVersion.
+// Add stores an object and its resourceVersion.
 func (m *mirror) Add(object any) error {
 	return m.take(object, func(o metav1.Object) { m.objects[o.GetName()] = o })
 }
 
-// Update is Add.
+// Update is the same as Add.
 func (m *mirror) Update(object any) error { return m.Add(object) }
 
-// Delete drops an object; the one that is given has the deletion's resourceVersion.
+// Delete removes an object. The argument carries the resourceVersion of the deletion.
 func (m *mirror) Delete(object any) error {
 	return m.take(object, func(o metav1.Object) { delete(m.objects, o.GetName()) })
 }
@@ -51,7 +50,7 @@ func (m *mirror) take(object any, change func(metav1.Object)) error {
 	return nil
 }
 
-// Replace takes a complete list.
+// Replace replaces the content with a complete list.
 func (m *mirror) Replace(list []any, version string) error {
 	objects := make(map[string]metav1.Object, len(list))
 	for _, item := range list {
@@ -69,10 +68,10 @@ func (m *mirror) Replace(list []any, version string) error {
 	return nil
 }
 
-// Resync has nothing to do.
+// Resync does nothing.
 func (m *mirror) Resync() error { return nil }
 
-// Bookmark notes progress without a change.
+// Bookmark advances the resourceVersion.
 func (m *mirror) Bookmark(version string) error {
 	m.mu.Lock()
 	m.version = version
@@ -80,15 +79,15 @@ func (m *mirror) Bookmark(version string) error {
 	return nil
 }
 
-// slim drops managedFields, which are a good part of an object's size (kubernetes/kubernetes#118454). Those of a
-// StatefulSet tell who steps it, and stay.
+// slim saves memory (kubernetes/kubernetes#118454). StatefulSets are exempt, because their managedFields show who owns the replicas and
+// the partition.
 func slim(object metav1.Object) {
 	if _, keep := object.(*appsv1.StatefulSet); !keep {
 		object.SetManagedFields(nil)
 	}
 }
 
-// read adds the content to a listing; false before the first complete list.
+// read adds the cached objects to into, and reports whether the cache has synced.
 func (m *mirror) read(name string, into *listing) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -20,14 +20,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// mountedEvery is how often a directory of credentials is looked at. A mounted Secret changes when a link is swapped, and
-// reading a few small files shows that as well as a watch would.
+// mountedEvery is how often the credentials directory is polled. A mounted Secret changes by a symlink swap, and polling a few small
+// files detects that as well as a file watch would.
 const mountedEvery = time.Second
 
-// Mounted gives access to other clusters by the credentials in a directory, where a Secret is mounted that may appear and
-// change while the process runs: a kubeconfig (regions.CredentialsKubeconfig) with a context for each cluster, of the same
-// name, and a file with a token for each (regions.CredentialsToken). A token is read again as client-go does it, each
-// minute and after a refusal.
+// Mounted provides clients for other clusters from a mounted Secret, which may appear or change at any time. The directory holds a
+// kubeconfig (regions.CredentialsKubeconfig) with a context named after each cluster, and a token file for each
+// (regions.CredentialsToken). client-go rereads a token every minute and after a 401.
 type Mounted struct {
 	dir  string
 	opts Options
@@ -38,16 +37,15 @@ type Mounted struct {
 	renewed renewed
 }
 
-// mountedCluster is one cluster, opened with its present credentials.
+// mountedCluster is a cluster's client for the current credentials.
 type mountedCluster struct {
-	cluster  *Cluster // nil: there is none yet
-	err      error    // why the files cannot be used now
+	cluster  *Cluster // nil until credentials are available
+	err      error    // why the current files are unusable
 	digest   [sha256.Size]byte
-	replaced chan struct{} // closed once another one has taken its place
+	replaced chan struct{} // closed when newer credentials are loaded
 }
 
-// OpenMounted looks into the directory once. If credentials are missing there, or cannot be used, that is no error: Run
-// looks again, and Cluster says what is wrong.
+// OpenMounted reads the directory once. Missing or invalid credentials are not an error: Run retries, and Cluster reports the problem.
 func OpenMounted(dir string, clusters []string, opts Options) *Mounted {
 	m := &Mounted{dir: dir, opts: opts.withDefaults(), clusters: map[string]*mountedCluster{}}
 	for _, name := range clusters {
@@ -57,14 +55,13 @@ func OpenMounted(dir string, clusters []string, opts Options) *Mounted {
 	return m
 }
 
-// Run looks at the directory every second until ctx is done.
+// Run reloads the directory every second until ctx is done.
 func (m *Mounted) Run(ctx context.Context) {
 	wait.UntilWithContext(ctx, func(context.Context) { m.look() }, mountedEvery)
 }
 
-// Cluster returns a cluster by its present credentials, and a channel that is closed once newer ones have taken their
-// place. If there are none yet, the error says what is missing, and the channel is closed once there are. If credentials
-// vanish or are damaged, the present ones stay in use, since they may work for a while.
+// Cluster returns a cluster's current client, and a channel that is closed when new credentials are loaded. If there are none yet, the
+// error says what is missing. If the files disappear or become invalid, the last valid credentials stay in use.
 func (m *Mounted) Cluster(name string) (*Cluster, <-chan struct{}, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,7 +90,7 @@ func (m *Mounted) look() {
 	}
 }
 
-// next returns what follows the present cluster, by what the files say now.
+// next returns a new client if the files have changed and are valid, and otherwise the current one.
 func (m *Mounted) next(name string, present *mountedCluster, e *entry, err error) *mountedCluster {
 	if err == nil && present.cluster != nil && e.digest == present.digest {
 		present.err = nil
@@ -127,19 +124,18 @@ func (m *Mounted) read() (*clientcmdapi.Config, error) {
 	}
 	config, err := clientcmd.Load(data)
 	if err != nil {
-		return nil, errors.New("not a valid kubeconfig") // its text may contain what must not be shown
+		return nil, errors.New("not a valid kubeconfig") // the parser's error could quote secrets
 	}
 	return config, nil
 }
 
-// entry is what a kubeconfig says about one cluster.
+// entry is a kubeconfig reduced to one cluster.
 type entry struct {
 	config *clientcmdapi.Config
 	digest [sha256.Size]byte
 }
 
-// entryOf takes only the address of the cluster, how to verify it, and the token in the directory: anything else that a
-// kubeconfig may name, such as programs to run, is not for this process.
+// entryOf keeps only the cluster's address, TLS settings and token file. It ignores everything else, in particular exec plugins.
 func (m *Mounted) entryOf(config *clientcmdapi.Config, name string) (*entry, error) {
 	named, ok := config.Contexts[name]
 	if !ok || config.Clusters[named.Cluster] == nil {

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// mountedKubeconfig returns what apply writes for euw1 at the address, beside things that must be ignored.
+// mountedKubeconfig returns a kubeconfig for euw1 as apply writes it, plus an exec plugin that must be ignored.
 func mountedKubeconfig(server string) string {
 	return `apiVersion: v1
 kind: Config
@@ -35,8 +35,7 @@ func writeMounted(t *testing.T, dir, name, text string) {
 	}
 }
 
-// TestMounted: credentials that come later are used within seconds, ones that change replace the former, and ones that
-// vanish or are damaged leave the present ones in use.
+// New or changed credentials are loaded within seconds, and invalid files leave the current ones in use.
 func TestMounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -64,7 +63,7 @@ func TestMounted(t *testing.T) {
 		_, _, err = m.Cluster("ase1")
 		said += fmt.Sprintln("without a context:", err)
 		golden.Assert(t, strings.ReplaceAll(said, dir, "DIR"), "errors-mounted.golden")
-		writeMounted(t, dir, "euw1.token", "another-token") // client-go reads it again by itself
+		writeMounted(t, dir, "euw1.token", "another-token") // client-go rereads the token itself
 		writeMounted(t, dir, regions.CredentialsKubeconfig, "not: [a, kubeconfig")
 		time.Sleep(3 * time.Second)
 		if again, _, err := m.Cluster("euw1"); err != nil || again != present {
@@ -80,7 +79,7 @@ func TestMounted(t *testing.T) {
 	})
 }
 
-// replacedSoon waits until the channel is closed, for two looks at the directory at most.
+// replacedSoon waits up to two reload intervals for the channel to be closed.
 func replacedSoon(t *testing.T, replaced <-chan struct{}) {
 	t.Helper()
 	select {
@@ -97,7 +96,6 @@ func TestMountedAsksForWhatItWasToldOf(t *testing.T) {
 	}
 }
 
-// TestInClusterOutside: outside of a pod the error says what to do.
 func TestInClusterOutside(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	if _, err := InCluster("use1", Options{}); err == nil || !strings.Contains(err.Error(), "cluster use1") ||

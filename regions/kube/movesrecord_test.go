@@ -46,7 +46,7 @@ const leftAsWritten = `[
  }
 ]`
 
-// Moves, and claims that were left under their names, have keys of their own in the record, which go with the last of them.
+// Membership changes and leftover PVCs have their own keys, which are deleted when empty.
 func TestMovesInTheRecord(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{

@@ -15,18 +15,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// NameServerScope is what has to be known about the name server inside a cluster.
+// NameServerScope configures how the in-cluster DNS server is observed.
 type NameServerScope struct {
-	// Watches are the other clusters of the deployment, by name. The zero Endpoint is for a cluster to which no way is
-	// known here: then a credential for it is due.
+	// Watches maps the deployment's other clusters to their endpoints. A zero Endpoint means that the endpoint is unknown, which makes
+	// that credential due for renewal.
 	Watches map[string]Endpoint
-	// Now is the time by which credentials are due.
+	// Now is the clock that decides whether credentials are due for renewal.
 	Now func() time.Time
-	// Published: what is known of the credentials comes from what the name server publishes about them. The Secret is not read.
+	// Published reads the token metadata that the DNS server publishes, instead of the Secret.
 	Published bool
 }
 
-// The recommended labels (kubernetes.io, "Recommended Labels") of the name server's objects.
+// The recommended labels (kubernetes.io, "Recommended Labels") of the DNS server's objects.
 const (
 	nameLabel      = "app.kubernetes.io/name"
 	instanceLabel  = "app.kubernetes.io/instance"
@@ -41,14 +41,14 @@ func nameServerLabels(deployment string) map[string]string {
 	}
 }
 
-// nameServers looks at the name server inside the cluster.
+// nameServers reads the state of the in-cluster DNS server.
 type nameServers struct {
 	*connection
 	credentials credentialStore
 }
 
-// nameServer reads what the cluster has of the name server inside it; nil if the scope has none. looked is false if its
-// credentials may not be read, which does not mean that there are none.
+// nameServer returns nil if the scope has no in-cluster DNS server. readable is false if its credentials could not be read; they may
+// still exist.
 func (a nameServers) nameServer(ctx context.Context, scope Scope) (state *regions.NameServerState, looked bool, err error) {
 	if scope.Authority == nil {
 		return nil, true, nil
@@ -79,8 +79,8 @@ func (a nameServers) nameServer(ctx context.Context, scope Scope) (state *region
 	return state, looked, nil
 }
 
-// storedCredentials returns the credentials in the Secret, and whether the name server can have accounts of its own. looked
-// is false if the Secret may not be read.
+// storedCredentials also reports whether the DNS server supports per-cluster ServiceAccounts. readable is false if reading the Secret is
+// forbidden.
 func (s credentialStore) storedCredentials(ctx context.Context, scope Scope) (states []regions.Credential, own, looked bool, err error) {
 	secret, err := s.credentialsSecret(ctx, scope)
 	switch {
@@ -92,7 +92,7 @@ func (s credentialStore) storedCredentials(ctx context.Context, scope Scope) (st
 	return decodeCredentials(secret).states(*scope.Authority), ownAccounts(secret), true, nil
 }
 
-// account returns the UID of the name server's ServiceAccount; empty if that does not exist.
+// account returns the UID of the DNS server's shared ServiceAccount, or "" if it does not exist.
 func (s credentialStore) account(ctx context.Context, scope Scope) (string, error) {
 	account, err := s.serviceAccount(ctx, scope.Namespace, regions.NameServerName(scope.Deployment))
 	if account == nil {
@@ -101,7 +101,7 @@ func (s credentialStore) account(ctx context.Context, scope Scope) (string, erro
 	return string(account.UID), nil
 }
 
-// serviceAccount reads a ServiceAccount; nil if it does not exist.
+// serviceAccount returns nil if the ServiceAccount does not exist.
 func (s credentialStore) serviceAccount(ctx context.Context, namespace, name string) (*corev1.ServiceAccount, error) {
 	var account *corev1.ServiceAccount
 	err := s.read(ctx, "get ServiceAccount/"+namespace+"/"+name, func(ctx context.Context) (err error) {
@@ -117,7 +117,7 @@ func (s credentialStore) serviceAccount(ctx context.Context, namespace, name str
 	return account, nil
 }
 
-// nameServerDeployment reads the Deployment of the name server; nil if it does not exist.
+// nameServerDeployment returns nil if the Deployment does not exist.
 func (s credentialStore) nameServerDeployment(ctx context.Context, scope Scope) (*appsv1.Deployment, error) {
 	name := regions.NameServerName(scope.Deployment)
 	var deployment *appsv1.Deployment
@@ -148,10 +148,10 @@ func deploymentState(d *appsv1.Deployment) *regions.NameServerState {
 	}
 }
 
-// NameServerPod is one pod of the name server inside the cluster.
+// NameServerPod identifies a pod of the in-cluster DNS server.
 type NameServerPod struct{ Name, UID string }
 
-// ReadyNameServers returns the pods of the name server inside the cluster that are ready and not being deleted, by name, freshly read.
+// ReadyNameServers lists the in-cluster DNS server pods that are ready and not terminating, sorted by name.
 func (a nameServers) ReadyNameServers(ctx context.Context, scope Scope) ([]NameServerPod, error) {
 	var list *corev1.PodList
 	err := a.read(ctx, "list DNS server pods in namespace "+scope.Namespace, func(ctx context.Context) (err error) {

@@ -6,8 +6,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// normalised writes the values of a built-in kind as an API server does: quantities and
-// the like have many spellings. No field is added or taken away. Other kinds are left as they are.
+// normalised rewrites the values of a built-in kind, such as quantities, in the API server's canonical form, without adding or removing
+// fields. Other kinds are returned unchanged.
 func normalised(object *unstructured.Unstructured) *unstructured.Unstructured {
 	typed, err := scheme.Scheme.New(object.GroupVersionKind())
 	if err != nil {
@@ -25,7 +25,7 @@ func normalised(object *unstructured.Unstructured) *unstructured.Unstructured {
 	return out
 }
 
-// copyValues takes over the spelling of the values that both have.
+// copyValues overwrites the values that exist in both maps.
 func copyValues(into, from map[string]any) {
 	for key, value := range into {
 		if other, ok := from[key]; ok {

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Values are written as an API server writes them, and no field comes or goes.
+// Values get their canonical form, and no field is added or removed.
 func TestNormalised(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct{ object, want string }{

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A team that may do everything in its own namespace, but not look beyond it, is told what was not looked at.
+// The user can read everything in the namespace, but no nodes and no other namespace's ConfigMaps.
 func TestObserveNamesWhatItMayNotSee(t *testing.T) {
 	t.Parallel()
 	admin, namespace := sandboxCluster(t)

@@ -18,25 +18,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ManagerQuorate owns everything of an overlay except what ManagerRollout owns.
+// ManagerQuorate is the field manager of all overlay fields except those of ManagerRollout.
 const ManagerQuorate = "quorate"
 
-// ManagerRollout owns spec.replicas and
-// spec.updateStrategy.rollingUpdate.partition of every StatefulSet.
+// ManagerRollout is the field manager of every StatefulSet's spec.replicas and spec.updateStrategy.rollingUpdate.partition.
 const ManagerRollout = "quorate-rollout"
 
-// target is one object and the place in the API where it lives.
+// target is an object with the dynamic client for its resource.
 type target struct {
 	ref    regions.ObjectRef
 	object *unstructured.Unstructured
 	client dynamic.ResourceInterface
 }
 
-// objects finds, reads and applies single objects of any kind, given as the API has them.
+// objects resolves, reads and applies unstructured objects of any kind.
 type objects struct{ *connection }
 
-// target finds where an object lives. namespace is used where the object
-// names none; objects of the cluster's scope have none.
+// target uses namespace for a namespaced object that specifies none.
 func (o objects) target(ctx context.Context, object map[string]any, namespace string) (target, error) {
 	copied, err := canonical(object)
 	if err != nil {
@@ -53,7 +51,6 @@ func (o objects) target(ctx context.Context, object map[string]any, namespace st
 	return t, err
 }
 
-// locate finds the resource of a kind by discovery.
 func (o objects) locate(ctx context.Context, ref regions.ObjectRef) (target, error) {
 	version, err := schema.ParseGroupVersion(ref.APIVersion)
 	if err != nil {
@@ -74,8 +71,7 @@ func (o objects) locate(ctx context.Context, ref regions.ObjectRef) (target, err
 	return target{ref: ref, client: resource.Namespace(ref.Namespace)}, nil
 }
 
-// mapping discovers a kind's resource. If an earlier discovery lacks the kind, it is repeated: a CustomResourceDefinition
-// may have been applied since.
+// mapping refreshes cached discovery data that lacks the kind, because its CustomResourceDefinition may have been applied since.
 func (o objects) mapping(ctx context.Context, kind schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	mapping := wellKnownMapping(kind)
 	if mapping != nil {
@@ -92,8 +88,7 @@ func (o objects) mapping(ctx context.Context, kind schema.GroupVersionKind) (*me
 	return mapping, err
 }
 
-// canonical copies an object into the value types that the API machinery knows (int64 and float64 as numbers): objects read
-// from YAML have plain ints.
+// canonical copies an object, converting numbers to int64 and float64 as apimachinery requires. Objects parsed from YAML have plain ints.
 func canonical(object map[string]any) (*unstructured.Unstructured, error) {
 	encoded, err := json.Marshal(object)
 	if err != nil {
@@ -110,7 +105,7 @@ func canonical(object map[string]any) (*unstructured.Unstructured, error) {
 	return out, nil
 }
 
-// get reads an object; nil if it does not exist.
+// get returns nil if the object does not exist.
 func (o objects) get(ctx context.Context, t target) (*unstructured.Unstructured, error) {
 	var live *unstructured.Unstructured
 	err := o.read(ctx, "get "+t.ref.String(), func(ctx context.Context) error {
@@ -127,7 +122,6 @@ func (o objects) get(ctx context.Context, t target) (*unstructured.Unstructured,
 	return live, nil
 }
 
-// patch applies an object at its place (server-side apply).
 func (o objects) patch(
 	ctx context.Context, t target, object *unstructured.Unstructured, opts metav1.ApplyOptions,
 ) (*unstructured.Unstructured, error) {
@@ -147,7 +141,7 @@ func (o objects) patch(
 	return after, nil
 }
 
-// stripped returns a copy without what the API server keeps for itself: what is left is what somebody asked for.
+// stripped returns a copy without status and server-managed metadata.
 func stripped(object *unstructured.Unstructured) *unstructured.Unstructured {
 	out := object.DeepCopy()
 	for _, field := range []string{"managedFields", "resourceVersion", "uid", "generation", "creationTimestamp", "selfLink"} {
@@ -157,8 +151,8 @@ func stripped(object *unstructured.Unstructured) *unstructured.Unstructured {
 	return out
 }
 
-// onLatest runs a write against the latest state of an object (nil: it does not exist), and again if that has changed
-// meanwhile: a controller writes status all the time.
+// onLatest calls write with the live object, or nil if it does not exist, and retries on ErrChanged, because controllers update the
+// status frequently.
 func (o objects) onLatest(ctx context.Context, t target, write func(live *unstructured.Unstructured) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8}
 	var last error

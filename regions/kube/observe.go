@@ -13,58 +13,57 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SandboxMark is the ConfigMap in kube-system by which a sandbox cluster says that nothing
-// in it is real.
+// SandboxMark is the ConfigMap in kube-system that marks a cluster as a sandbox.
 const SandboxMark = "quorate-sandbox"
 
-// Scope is the part of a deployment that is in one cluster.
+// Scope identifies the part of a deployment that is in one cluster, and what to read of it.
 type Scope struct {
 	Deployment string
 	Namespace  string
 	Region     string
 	Pools      []string // the StatefulSets' names
-	// Container is the database's container; empty: the pod's first.
+	// Container is the database container. It defaults to the pod's first container.
 	Container string
-	// AskZoneCopy: find out whether the API server copies zones to pods (ClusterState.ZoneCopy). If no pod of the
-	// deployment shows it, that takes a dry run of a pod.
+	// AskZoneCopy checks whether the API server copies node zone labels to pods (ClusterState.ZoneCopy). That takes a pod dry run unless
+	// an existing pod has the label.
 	AskZoneCopy bool
-	// Wanted returns the objects that are about to be applied, and may wait for them; nil: none are.
+	// Wanted returns the objects that are about to be applied, and may block until they are built. It may be nil.
 	Wanted func() []map[string]any
-	// ReadOnly: nothing but GET may be sent.
+	// ReadOnly allows only GET requests.
 	ReadOnly bool
-	// TakeFrom are the field managers that are to own nothing of what is applied any more: those of the tools that made the
-	// objects, when a deployment is adopted. See Relieve.
+	// TakeFrom lists the field managers to remove when a deployment is adopted. See RemoveFieldManagers.
 	TakeFrom []string
-	// Authority is what to know about the name server inside the cluster; nil: there is none inside.
+	// Authority describes the in-cluster DNS server. It is nil if there is none.
 	Authority *NameServerScope
-	// Certificates says how much to look at of the certificates of the replicas.
+	// Certificates selects how much of the replicas' certificates is read.
 	Certificates CertificatesLook
-	// CertificatesBrought: others than quorate fill their Secret.
+	// CertificatesBrought means that the certificates are user-provided instead of issued by quorate.
 	CertificatesBrought bool
-	// CertificatesIssued are the files for which cert-manager fills a Secret each; none if one Secret has them all.
+	// CertificatesIssued lists the certificates that cert-manager issues, each in its own Secret. It is empty if one Secret holds them
+	// all.
 	CertificatesIssued []string
-	// CertificatesIssuer is the issuer that cert-manager asks for them.
+	// CertificatesIssuer is the cert-manager issuer of those certificates.
 	CertificatesIssuer regions.Issuer
-	// CertificatesHandedOn: the replicas' pods mount Secrets that quorate fills from those of cert-manager.
+	// CertificatesHandedOn means that the pods mount Secrets that quorate copies from those of cert-manager.
 	CertificatesHandedOn bool
-	// MemberList: runs write a list of the database's members, which is read too.
+	// MemberList means that the deployment has a member list ConfigMap, which is read too.
 	MemberList bool
-	// Holder is the cluster whose name server a token of this one is for. Empty: the token is of the account that all clusters share.
+	// Holder is the cluster whose DNS server will use an issued token. If it is empty, the token is for the shared ServiceAccount.
 	Holder string
 }
 
-// CertificatesLook is how much of a deployment's certificates is looked at.
+// CertificatesLook is how much of a deployment's certificates is read.
 type CertificatesLook int
 
-// What is looked at. Only those who may issue certificates ask for the Secret.
+// Each level includes the previous one. Only commands that may issue certificates read Secrets.
 const (
-	CertificatesNone    CertificatesLook = iota // quorate issues none
-	CertificatesPublic                          // what everybody may know
-	CertificatesMounted                         // and whether the pods get what quorate gives them; no key is read
-	CertificatesWhole                           // and those of others, with their keys
+	CertificatesNone    CertificatesLook = iota // the deployment has no certificates
+	CertificatesPublic                          // the public ConfigMap
+	CertificatesMounted                         // also the metadata of the mounted Secrets
+	CertificatesWhole                           // also user-provided Secrets, including their keys
 )
 
-// observer looks at a deployment in its cluster.
+// observer reads a deployment's state in one cluster.
 type observer struct {
 	*connection
 	basics      basics
@@ -75,10 +74,9 @@ type observer struct {
 	issued      certificateStore
 }
 
-// Observe reads the deployment's state in this cluster, every part fresh and consistent (lists at the latest
-// resourceVersion), and all parts at once. Some parts are left out, and named in NotLooked, if they may not be read: nodes,
-// volumes, ConfigMaps in other namespaces, and the Secret of the name server's credentials. Any other part that cannot be
-// read is an error: Unreachable, Forbidden, or several.
+// Observe reads the deployment's state in this cluster with concurrent, consistent reads. If access to nodes, PVs, ConfigMaps in other
+// namespaces or the DNS server's credentials is forbidden, they are omitted and listed in NotLooked. Any other failure is an error:
+// Unreachable, Forbidden, or several of them.
 func (o observer) Observe(ctx context.Context, scope Scope) (regions.ClusterState, error) {
 	var facts facts
 	var listing listing
@@ -125,12 +123,12 @@ func (o observer) Observe(ctx context.Context, scope Scope) (regions.ClusterStat
 	return state, nil
 }
 
-// lookFurther reads what only some states call for: where replicas could run, what becomes of their volumes, why pods are missing,
-// and why volumes do not grow.
+// lookFurther adds details that need further requests only in some states: schedulability, reclaim policies, missing nodes, pod creation
+// failures and volume expansion failures.
 func (o observer) lookFurther(ctx context.Context, scope Scope, f facts, l listing, state *regions.ClusterState) error {
 	state.APIServer = apiServer(o.config)
 	var gone map[string]string
-	// The others write into the state meanwhile.
+	// Take a copy, because the other tasks modify state concurrently.
 	before := regions.ClusterState{
 		Cluster: state.Cluster, StatefulSets: state.StatefulSets, Pods: slices.Clone(state.Pods), Claims: slices.Clone(state.Claims),
 	}
@@ -151,7 +149,6 @@ func (o observer) lookFurther(ctx context.Context, scope Scope, f facts, l listi
 	return err
 }
 
-// notLooked notes what could not be looked at.
 func notLooked(state *regions.ClusterState, looked map[string]bool) {
 	for what, done := range looked {
 		if !done {
@@ -161,14 +158,14 @@ func notLooked(state *regions.ClusterState, looked map[string]bool) {
 	slices.Sort(state.NotLooked)
 }
 
-// otherRecords are the records in this cluster beside the scope's own.
+// otherRecords summarises the state ConfigMaps in this cluster other than the scope's own.
 type otherRecords struct {
-	namespaces []string            // of the same deployment: its namespace was changed in the topology
-	neighbours []regions.Neighbour // of other deployments
-	looked     bool                // false if ConfigMaps may not be listed in all namespaces
+	namespaces []string            // other namespaces of the same deployment, left over from a namespace change
+	neighbours []regions.Neighbour // other deployments
+	looked     bool                // false if listing ConfigMaps in all namespaces is forbidden
 }
 
-// otherRecords finds the records of all deployments by their label.
+// otherRecords finds all state ConfigMaps by their label.
 func (o observer) otherRecords(ctx context.Context, scope Scope) (otherRecords, error) {
 	var list *corev1.ConfigMapList
 	err := o.read(ctx, "list state ConfigMaps in all namespaces", func(ctx context.Context) (err error) {
@@ -200,7 +197,7 @@ func (o *otherRecords) add(records records, scope Scope, stored *corev1.ConfigMa
 	deployment, isRecord := strings.CutPrefix(stored.Name, regions.RecordName(""))
 	switch {
 	case !isRecord || stored.Data[keyDatabase] == "":
-		return nil // a ConfigMap of an overlay
+		return nil // not a state ConfigMap
 	case deployment == scope.Deployment:
 		if stored.Namespace != scope.Namespace {
 			o.namespaces = append(o.namespaces, stored.Namespace)

@@ -8,8 +8,8 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// checkWhole refuses a context whose secrets were left out when its file was written: `kubectl config view` prints
-// placeholders in their place (k8s.io/client-go/tools/clientcmd/api, ShortenConfig and RedactSecrets).
+// checkWhole rejects a context whose credentials `kubectl config view` replaced with placeholders (k8s.io/client-go/tools/clientcmd/api,
+// ShortenConfig and RedactSecrets).
 func checkWhole(raw clientcmdapi.Config, context *clientcmdapi.Context) error {
 	var given []string
 	if c := raw.Clusters[context.Cluster]; c != nil {
@@ -25,11 +25,11 @@ func checkWhole(raw clientcmdapi.Config, context *clientcmdapi.Context) error {
 	return nil
 }
 
-// placeholders returns those texts, and what they become when the file is read: data is in base64 there.
+// placeholders includes the base64-decoded forms, which is how the data fields are loaded.
 func placeholders() []string {
 	out := []string{"REDACTED"}
 	for _, text := range []string{"REDACTED", "DATA+OMITTED"} {
-		data, _ := base64.StdEncoding.DecodeString(text) // both are base64
+		data, _ := base64.StdEncoding.DecodeString(text) // both are valid base64
 		out = append(out, string(data))
 	}
 	return out

@@ -14,31 +14,30 @@ import (
 	"time"
 
 	multierror "github.com/hashicorp/go-multierror"
-	_ "k8s.io/client-go/plugin/pkg/client/auth" // kubeconfigs with an auth-provider, as kubectl takes them
+	_ "k8s.io/client-go/plugin/pkg/client/auth" // registers the auth-provider plugins, as kubectl does
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"quorate.dev/quorate/regions"
 )
 
-// defaultRequestTimeout limits one request if Options names no limit.
 const defaultRequestTimeout = 15 * time.Second
 
-// defaultConnectTimeout limits one connection if Options names no limit. Two lost packets fit in: the kernel asks again
-// after 1 s and after 3 s. If nobody answers the packets to a region, each command waits for so long.
+// defaultConnectTimeout allows for two lost SYNs, which the kernel retransmits after 1 s and 3 s. Every command waits this long for a
+// region that drops packets.
 const defaultConnectTimeout = 5 * time.Second
 
-// Options are what Open needs beside the kubeconfig.
+// Options configures the cluster clients.
 type Options struct {
-	// Version is quorate's own, for the user agent quorate/<version>.
+	// Version is quorate's version, for the user agent quorate/<version>.
 	Version string
-	// Logger gets the API servers' warnings, each once, and client-go's own messages, at level Debug. Nil: dropped.
+	// Logger receives each API server warning once, and client-go's messages at level Debug. Nil discards them.
 	Logger *slog.Logger
-	// RequestTimeout bounds each request, its retries included. Zero: 15 s.
+	// RequestTimeout limits each request, including its retries. The default is 15 s.
 	RequestTimeout time.Duration
-	// ConnectTimeout bounds the connection to an API server. Zero: 5 s.
+	// ConnectTimeout limits connecting to an API server. The default is 5 s.
 	ConnectTimeout time.Duration
-	// Random seeds the digests that stand for Secrets' values. Nil: crypto/rand.
+	// Random provides the key for masking Secret values. The default is crypto/rand.
 	Random io.Reader
 }
 
@@ -64,15 +63,13 @@ func explainKubeconfig(err error, files []string) error {
 	return err
 }
 
-// Open makes a client for every cluster, without connecting: contexts maps the
-// cluster's name to its kubeconfig context. An empty kubeconfig path means the
-// usual rules (KUBECONFIG, else ~/.kube/config). No kubeconfig is ever written.
-// All problems are reported together, each with the kubeconfig and the context.
+// Open creates a client for every cluster, without connecting. contexts maps cluster names to kubeconfig contexts. An empty path selects
+// KUBECONFIG or ~/.kube/config. The kubeconfig is never written. All problems are reported together.
 func Open(kubeconfig string, contexts map[string]string, opts Options) (map[string]*Cluster, error) {
 	opts = opts.withDefaults()
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = kubeconfig
-	rules.MigrationRules = nil // they would write files
+	rules.MigrationRules = nil // migration would write files
 	rules.WarnIfAllMissing = false
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
 	raw, err := rules.Load()
@@ -104,7 +101,7 @@ func Open(kubeconfig string, contexts map[string]string, opts Options) (map[stri
 	return clusters, problems.ErrorOrNil()
 }
 
-// missingFiles returns the files that do not exist. The Kubernetes libraries pass over them without a word.
+// missingFiles returns the files that do not exist, which client-go skips silently.
 func missingFiles(files []string) []string {
 	return slices.DeleteFunc(slices.Clone(files), func(file string) bool {
 		_, err := os.Stat(file)
@@ -135,7 +132,7 @@ func open(raw clientcmdapi.Config, name, contextName string, opts Options) (*Clu
 	if err := checkWhole(raw, raw.Contexts[contextName]); err != nil {
 		return nil, err
 	}
-	// Without a ConfigAccess, auth helpers have no file to write refreshed tokens to.
+	// Without a ConfigAccess, auth providers cannot write refreshed tokens to the file.
 	config, err := clientcmd.NewNonInteractiveClientConfig(raw, contextName, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 	if err != nil {
 		return nil, err
@@ -145,7 +142,6 @@ func open(raw clientcmdapi.Config, name, contextName string, opts Options) (*Clu
 	return cluster, cluster.makeClients()
 }
 
-// listed shows the first few of many names.
 func listed(names []string) string {
 	const most = 12
 	switch {

@@ -11,16 +11,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// barred is what a fault cuts pods off from: everything with an address in one of the ranges, or in a pod of one of the
-// namespaces, at the ports.
+// barred is the traffic that a fault blocks: the given ports of the CIDRs and of the pods in the namespaces.
 type barred struct {
 	ranges, namespaces []string
 	ports              []int32
 }
 
-// barredNames returns the name servers. A cluster's own are pods in a system namespace, and may listen on another port
-// behind their Service; the cache on each node has an address of its own (kubernetes.io, "Using NodeLocal DNSCache in
-// Kubernetes Clusters").
+// barredNames covers the cluster DNS pods, which may listen on a different port than their Service, and the address of NodeLocal DNSCache
+// (kubernetes.io, "Using NodeLocal DNSCache in Kubernetes Clusters").
 func barredNames() barred {
 	return barred{
 		ranges: []string{"169.254.20.10/32"}, namespaces: []string{"kube-system", "openshift-dns"}, ports: []int32{53, 1053, 5353},
@@ -35,8 +33,8 @@ func (c *barred) addresses(texts ...string) {
 	}
 }
 
-// otherPeers returns everything but the ranges. Pods of the same cluster are selected as such, since some networks do not
-// know them by an address.
+// otherPeers returns all peers outside the blocked CIDRs. It also selects all namespaces, because some network plugins do not match
+// in-cluster pods by IP block.
 func (c barred) otherPeers() []networkingv1.NetworkPolicyPeer {
 	four, six := networkingv1.IPBlock{CIDR: "0.0.0.0/0"}, networkingv1.IPBlock{CIDR: "::/0"}
 	for _, text := range c.ranges {
@@ -49,8 +47,8 @@ func (c barred) otherPeers() []networkingv1.NetworkPolicyPeer {
 	return []networkingv1.NetworkPolicyPeer{{IPBlock: &four}, {IPBlock: &six}, {NamespaceSelector: &metav1.LabelSelector{}}}
 }
 
-// otherPorts returns all ports but the barred ones. The pods' own ports are also named one by one, for networks that do not
-// know port ranges.
+// otherPorts returns all ports that are not blocked. It also lists the pods' ports individually, for network plugins without endPort
+// support.
 func (c barred) otherPorts(own []int32) []networkingv1.NetworkPolicyPort {
 	const last = 65535
 	var out []networkingv1.NetworkPolicyPort
@@ -79,7 +77,7 @@ func portRange(protocol corev1.Protocol, from, to int32) networkingv1.NetworkPol
 	return out
 }
 
-// openings returns the policies that let any of the pods out to what is barred, and those that let it in.
+// openings returns the policies that allow blocked egress from any of the pods, and those that allow blocked ingress.
 func openings(policies []networkingv1.NetworkPolicy, pods []corev1.Pod, c barred) (out, in []string) {
 	for _, p := range policies {
 		selector, err := metav1.LabelSelectorAsSelector(&p.Spec.PodSelector)
@@ -96,12 +94,12 @@ func openings(policies []networkingv1.NetworkPolicy, pods []corev1.Pod, c barred
 	return out, in
 }
 
-// opened tells whether a rule lets through what is barred. A rule without ports, or without peers, is for all of them.
+// opened reports whether a rule allows blocked traffic. Empty ports or peers match everything.
 func (c barred) opened(ports []networkingv1.NetworkPolicyPort, peers []networkingv1.NetworkPolicyPeer) bool {
 	return (len(ports) == 0 || slices.ContainsFunc(ports, c.hasPort)) && (len(peers) == 0 || slices.ContainsFunc(peers, c.hasPeer))
 }
 
-// hasPort takes a port that is given by name for a barred one: only the other side knows its number.
+// hasPort assumes that a named port matches, because its number is unknown here.
 func (c barred) hasPort(p networkingv1.NetworkPolicyPort) bool {
 	if p.Port == nil || p.Port.Type == intstr.String || len(c.ports) == 0 {
 		return true
@@ -118,7 +116,7 @@ func (c barred) hasPeer(p networkingv1.NetworkPolicyPeer) bool {
 		return slices.ContainsFunc(c.ranges, func(cidr string) bool { return overlaps(*p.IPBlock, cidr) })
 	}
 	if p.NamespaceSelector == nil {
-		return false // pods of the same namespace
+		return false // selects only pods in the same namespace
 	}
 	selector, err := metav1.LabelSelectorAsSelector(p.NamespaceSelector)
 	return err == nil && slices.ContainsFunc(c.namespaces, func(name string) bool {
@@ -126,7 +124,7 @@ func (c barred) hasPeer(p networkingv1.NetworkPolicyPeer) bool {
 	})
 }
 
-// overlaps tells whether a block has an address of the range, apart from those that it excepts.
+// overlaps reports whether the block, minus its exceptions, contains an address of cidr.
 func overlaps(block networkingv1.IPBlock, cidr string) bool {
 	whole, err := netip.ParsePrefix(block.CIDR)
 	other, otherErr := netip.ParsePrefix(cidr)

@@ -10,7 +10,6 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// What a drill cuts pods off from is open all the same if another policy of theirs allows it.
 func TestOpenings(t *testing.T) {
 	t.Parallel()
 	pods := []corev1.Pod{{
@@ -75,7 +74,7 @@ func TestOpenings(t *testing.T) {
 	}
 }
 
-// Every port but those of name servers is in exactly one range of each protocol, beside the pods' own.
+// Every port except the DNS ports is in exactly one range per protocol. The pods' ports are also listed individually.
 func TestOtherPorts(t *testing.T) {
 	t.Parallel()
 	rules := barredNames().otherPorts([]int32{53, 26257})

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What keeps pods from nodes, beside regions.BarCordoned and the like.
+// Reasons why a pod cannot be scheduled on a node, in addition to those such as [regions.BarCordoned].
 const (
 	barLabels = "not matching the pod's node selector or affinity"
 	barVolume = "volume node affinity conflict"
@@ -26,17 +26,17 @@ const (
 	barTaint  = "untolerated taint (%s)"
 )
 
-// ground is what decides where a pod can run.
+// ground holds the objects that determine where a pod can be scheduled.
 type ground struct {
 	nodes   []corev1.Node
-	pods    []*corev1.Pod                       // of the deployment's namespace
-	claims  map[string]string                   // → the volume that it is bound to
-	volumes map[string]*corev1.PersistentVolume // as far as they were needed
-	unread  bool                                // volumes may not be read
+	pods    []*corev1.Pod // in the deployment's namespace
+	claims  map[string]string
+	volumes map[string]*corev1.PersistentVolume // only those that were needed
+	unread  bool
 }
 
-// returns finds out where the pods of serving replicas could run if they were made anew. Volumes are read only if a pod's
-// own node would not take it back.
+// returns records where each serving replica's pod could be scheduled if it were recreated. It reads PVs only for pods that no longer fit
+// their current node.
 func (o observer) returns(ctx context.Context, scope Scope, f facts, l listing, state *regions.ClusterState) error {
 	if f.nodesSeen == "" {
 		return nil
@@ -79,7 +79,8 @@ func (l listing) pod(name string) *corev1.Pod {
 	return l.pods[i]
 }
 
-// newestTemplates returns what new pods of each set ask for: by the overlay that is about to be applied or, without one, by the set.
+// newestTemplates returns each StatefulSet's pod spec from the overlay that is about to be applied or, failing that, from the live
+// object.
 func newestTemplates(sets []*appsv1.StatefulSet, scope Scope) map[string]*corev1.PodSpec {
 	out := map[string]*corev1.PodSpec{}
 	for _, set := range sets {
@@ -90,7 +91,7 @@ func newestTemplates(sets []*appsv1.StatefulSet, scope Scope) map[string]*corev1
 	}
 	for _, object := range scope.Wanted() {
 		var set appsv1.StatefulSet
-		// otherwise the API server refuses it
+		// The API server will reject a StatefulSet that does not convert.
 		if regions.IsKind(object, "StatefulSet") && runtime.DefaultUnstructuredConverter.FromUnstructured(object, &set) == nil {
 			out[set.Name] = &set.Spec.Template.Spec
 		}
@@ -98,7 +99,7 @@ func newestTemplates(sets []*appsv1.StatefulSet, scope Scope) map[string]*corev1
 	return out
 }
 
-// readVolumes reads the volumes of the pods. If that is not allowed, the zones of their nodes have to do.
+// readVolumes reads the pods' PVs. If that is forbidden, each PV is assumed to be in its pod's zone.
 func (o observer) readVolumes(ctx context.Context, g *ground, pods []*corev1.Pod) (err error) {
 	var names []string
 	for _, pod := range pods {
@@ -108,7 +109,6 @@ func (o observer) readVolumes(ctx context.Context, g *ground, pods []*corev1.Pod
 	return err
 }
 
-// volumesOf returns the names of the volumes that a pod's claims are bound to.
 func (g *ground) volumesOf(pod *corev1.Pod) []string {
 	var out []string
 	for _, used := range pod.Spec.Volumes {
@@ -127,13 +127,13 @@ func (g *ground) node(name string) *corev1.Node {
 	return &g.nodes[i]
 }
 
-// keeps tells whether a pod's own node would take it back if it asked for this.
+// keeps reports whether the pod could return to its node with the given spec.
 func (g *ground) keeps(pod *corev1.Pod, asks *corev1.PodSpec) bool {
 	own := g.node(pod.Spec.NodeName)
 	return asks == nil || own != nil && g.bar(own, pod, asks) == ""
 }
 
-// place returns where the pod could run if it asked for this; nil if it is not known what it would ask for.
+// place returns where the pod could be scheduled with the given spec, or nil if spec is nil.
 func (g *ground) place(pod *corev1.Pod, asks *corev1.PodSpec) *regions.Place {
 	switch {
 	case asks == nil:
@@ -148,8 +148,8 @@ func (g *ground) place(pod *corev1.Pod, asks *corev1.PodSpec) *regions.Place {
 	return regions.NewPlace(pod.Spec.NodeName, bars)
 }
 
-// bar says what would keep a node from taking the pod if it asked for this; empty: nothing. Reasons that pass come last:
-// such a node fits otherwise.
+// bar returns why the pod cannot be scheduled on the node with the given spec, or "". Temporary reasons are checked last, so they imply
+// that the node otherwise fits.
 func (g *ground) bar(node *corev1.Node, pod *corev1.Pod, asks *corev1.PodSpec) string {
 	if bar := g.outOfReach(node, pod); bar != "" {
 		return bar
@@ -175,14 +175,13 @@ func (g *ground) bar(node *corev1.Node, pod *corev1.Pod, asks *corev1.PodSpec) s
 	return ""
 }
 
-// keepsPodsAway tells whether a taint does. A mere preference does not, and taints that repeat that a node is cordoned or
-// not ready do not count.
+// keepsPodsAway ignores PreferNoSchedule, and the taints that mirror a cordoned or unready node.
 func keepsPodsAway(taint *corev1.Taint) bool {
 	return taint.Effect != corev1.TaintEffectPreferNoSchedule &&
 		!slices.Contains([]string{corev1.TaintNodeUnschedulable, corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable}, taint.Key)
 }
 
-// outOfReach says why a node does not reach the pod's volumes; empty: it does. The pod's own node always does.
+// outOfReach returns why a node cannot attach the pod's volumes, or "". The pod's current node always can.
 func (g *ground) outOfReach(node *corev1.Node, pod *corev1.Pod) string {
 	if node.Name == pod.Spec.NodeName {
 		return ""
@@ -209,12 +208,13 @@ func (g *ground) zoneOf(pod *corev1.Pod) string {
 	return pod.Labels[corev1.LabelTopologyZone]
 }
 
-// keepsApart tells whether the pod may not run where another one of its namespace does.
+// keepsApart checks the required pod anti-affinity against the other pods in the namespace.
 func (g *ground) keepsApart(node *corev1.Node, pod *corev1.Pod, asks *corev1.PodSpec) bool {
 	return slices.ContainsFunc(requiredAntiAffinity(asks),
 		func(term corev1.PodAffinityTerm) bool {
 			others, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
-			completed := len(term.MatchLabelKeys)+len(term.MismatchLabelKeys) > 0 // by the API server, for each pod: it is not known how
+			// resolved per pod by the API server, so the selector is unknown
+			completed := len(term.MatchLabelKeys)+len(term.MismatchLabelKeys) > 0
 			if err != nil || completed || len(term.Namespaces) > 0 && !slices.Contains(term.Namespaces, pod.Namespace) {
 				return false
 			}
@@ -224,7 +224,7 @@ func (g *ground) keepsApart(node *corev1.Node, pod *corev1.Pod, asks *corev1.Pod
 		})
 }
 
-// runsBeside tells whether a pod runs on the node, or on one with the same value of a label.
+// runsBeside reports whether the pod runs on a node that has the same value of the label as node.
 func (g *ground) runsBeside(pod *corev1.Pod, node *corev1.Node, label string) bool {
 	ended := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	own := g.node(pod.Spec.NodeName)

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// site is a replica that serves on node a1, with a disk in zone a, beside one on b1.
+// site is a serving replica on node a1 with a PV in zone a, and a peer on node b1.
 type site struct {
 	nodes     map[string]*corev1.Node // a1 and a2 in zone a, b1 and b2 in zone b
 	pod       *corev1.Pod
@@ -25,8 +25,8 @@ type site struct {
 	revisions []*appsv1.ControllerRevision
 	volume    *corev1.PersistentVolume
 	scope     Scope
-	forbidden bool // to read volumes
-	unlisted  bool // the nodes
+	forbidden bool
+	unlisted  bool
 }
 
 func onLabel(key string, values ...string) *corev1.NodeSelector {
@@ -67,7 +67,7 @@ func newSite() *site {
 	return s
 }
 
-// look returns the replica as it is observed, and how many volumes were read for that.
+// look returns the cluster's state, the replica's state and the number of PV reads.
 func (s *site) look(t *testing.T) (regions.ClusterState, regions.PodState, int) {
 	t.Helper()
 	c, clientset := fakeCluster(s.volume)
@@ -107,7 +107,7 @@ func cordon(s *site, names ...string) {
 
 func toPool(pool string) map[string]string { return map[string]string{"pool": pool} }
 
-// Where a replica's pod could run, as it is and with the newest template: a node, or what keeps it from each.
+// Each case expects a node, or the reasons why none fits, for both the current and the updated template.
 func TestReturns(t *testing.T) {
 	t.Parallel()
 	dedicated := corev1.Taint{Key: "dedicated", Value: "x", Effect: corev1.TaintEffectNoSchedule}
@@ -115,7 +115,7 @@ func TestReturns(t *testing.T) {
 	for name, test := range map[string]struct {
 		edit          func(*site)
 		same, updated string
-		volumes       int // that are read
+		volumes       int // expected PV reads
 	}{
 		"all is well":          {func(*site) {}, "a1", "a1", 0},
 		"others are cordoned":  {func(s *site) { cordon(s, "a2", "b1", "b2") }, "a1", "a1", 0},
@@ -195,7 +195,7 @@ func TestReturns(t *testing.T) {
 	}
 }
 
-// No place is known if nodes may not be listed, or for a replica that does not serve.
+// Schedulability is unknown if listing nodes is forbidden or the replica is not serving.
 func TestUnknownReturns(t *testing.T) {
 	t.Parallel()
 	for name, edit := range map[string]func(*site){

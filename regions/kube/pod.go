@@ -9,9 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DeletePod deletes exactly the pod that was seen, with the pod's own grace period: UID and resourceVersion are
-// preconditions, and empty ones are not checked. If the pod has changed or was replaced meanwhile, the error is an
-// ErrChanged; if it is gone, there is none.
+// DeletePod deletes a pod with its own grace period, using uid and resourceVersion as preconditions unless they are empty. It returns
+// ErrChanged if the pod has changed or was replaced. A missing pod is not an error.
 func (w writer) DeletePod(ctx context.Context, namespace, name, uid, resourceVersion string) error {
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "Pod", Namespace: namespace, Name: name}
 	preconditions := &metav1.Preconditions{}

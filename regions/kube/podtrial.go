@@ -15,18 +15,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// enforcedLevel is the label by which a namespace says what it demands of its pods (KEP-2579).
+// enforcedLevel sets a namespace's Pod Security level (KEP-2579).
 const enforcedLevel = "pod-security.kubernetes.io/enforce"
 
-// TryPods asks the cluster whether it would take a pod of each workload among the objects, by a dry run of one. An API server
-// takes any StatefulSet, and refuses only its pods
+// TryPods dry-runs one pod of each workload among the objects. Pod Security admission accepts any StatefulSet, and only rejects its pods
 // (https://kubernetes.io/docs/concepts/security/pod-security-admission/).
 func (c comparison) TryPods(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.PodTrial, error) {
 	var out []regions.PodTrial
 	for _, object := range objects {
 		t, err := c.target(ctx, object, scope.Namespace)
 		if err != nil {
-			continue // comparing the objects reports it
+			continue // Compare reports this error
 		}
 		if trial := c.tryPod(ctx, t); trial != nil {
 			out = append(out, *trial)
@@ -35,9 +34,8 @@ func (c comparison) TryPods(ctx context.Context, scope Scope, objects []map[stri
 	return out, ctx.Err()
 }
 
-// refusedPods returns what the cluster has against the pods that applying a workload would lead to. For a new workload a
-// pod is tried out while dryRun runs, so that planning an installation takes no longer. For one that exists, only the
-// result of dryRun tells whether pods are made.
+// refusedPods calls dryRun, and returns why the pods that the apply would create are rejected. For a new workload, the pod dry run is
+// concurrent, to save a round trip. For an existing one, the result of dryRun decides whether it is needed.
 func (c comparison) refusedPods(
 	ctx context.Context, t target, live *unstructured.Unstructured, dryRun func() (after *unstructured.Unstructured, err error),
 ) (string, error) {
@@ -57,8 +55,8 @@ func (c comparison) refusedPods(
 	return trial.Refused, err
 }
 
-// makesPods tells whether applying an existing workload would lead to new pods: its template changes, or the StatefulSet is
-// not complete. The replicas of a StatefulSet are counted as they are wanted, since an apply leaves them to ManagerRollout.
+// makesPods reports whether applying an existing workload creates pods, because its template changes or a StatefulSet is incomplete. The
+// replica count comes from wanted, because an apply leaves that field to ManagerRollout.
 func makesPods(wanted, live, after *unstructured.Unstructured) bool {
 	if after == nil || !equality.Semantic.DeepEqual(templateOf(live), templateOf(after)) {
 		return true
@@ -77,7 +75,7 @@ func templateOf(workload *unstructured.Unstructured) any {
 	return template
 }
 
-// tryPod tries out a pod of a workload; nil for an object that makes no pods.
+// tryPod dry-runs a pod of a workload. It returns nil for other kinds.
 func (c comparison) tryPod(ctx context.Context, t target) *regions.PodTrial {
 	pod := podOf(t)
 	if pod == nil {
@@ -90,7 +88,7 @@ func (c comparison) tryPod(ctx context.Context, t target) *regions.PodTrial {
 			_, err = c.dryRunPod(ctx, metav1.NamespaceDefault, pod)
 		}
 	}
-	if err == nil || strings.Contains(err.Error(), "exceeded quota") { // quotas are looked at last
+	if err == nil || strings.Contains(err.Error(), "exceeded quota") { // quota admission runs last, so the pod passed everything else
 		return trial
 	}
 	if trial.Refused = securityRefusal(err); trial.Refused == "" {
@@ -116,8 +114,8 @@ func (c comparison) dryRunPod(ctx context.Context, namespace string, pod *corev1
 	return admitted, err
 }
 
-// demandsNothing fails if a namespace enforces a level of its own. If not, it has that of the whole cluster, as a namespace
-// that is still to be made will.
+// demandsNothing fails if a namespace enforces its own Pod Security level instead of the cluster's default, which a new namespace would
+// get.
 func (c comparison) demandsNothing(ctx context.Context, name string) error {
 	return c.read(ctx, "get Namespace/"+name, func(ctx context.Context) error {
 		namespace, err := c.clientset.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
@@ -128,7 +126,6 @@ func (c comparison) demandsNothing(ctx context.Context, name string) error {
 	})
 }
 
-// errOwnLevel is why the one namespace that always exists says nothing about others.
 var errOwnLevel = notTried("the database's namespace does not exist yet, and namespace \"default\" cannot be used for the dry run " +
 	"instead, because it sets its own Pod Security level")
 
@@ -136,7 +133,8 @@ type notTried string
 
 func (e notTried) Error() string { return string(e) }
 
-// securityRefusal returns what Pod Security, or OpenShift's security context constraints, have against a pod; empty for all other errors.
+// securityRefusal extracts a violation of Pod Security or of OpenShift's security context constraints from err. It returns "" for other
+// errors.
 func securityRefusal(err error) string {
 	text := answer(err)
 	for _, begins := range []string{"violates PodSecurity", "unable to validate against any security context constraint"} {
@@ -147,7 +145,7 @@ func securityRefusal(err error) string {
 	return ""
 }
 
-// podOf returns the pod that a workload's controller would make, with empty volumes in place of its claims; nil if it makes none.
+// podOf returns the pod that a workload's controller would create, with emptyDir volumes instead of PVCs. It returns nil for other kinds.
 func podOf(t target) *corev1.Pod {
 	switch t.ref.Kind {
 	case "StatefulSet", "Deployment", "DaemonSet", "Job":
@@ -172,7 +170,7 @@ func podOf(t target) *corev1.Pod {
 		Spec: spec.Template.Spec,
 	}
 	for _, claim := range spec.Claims {
-		// The controller, too, puts a claim in the place of a volume that has its name.
+		// As in the controller, a volumeClaimTemplate replaces a volume of the same name.
 		pod.Spec.Volumes = slices.DeleteFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == claim.Name })
 		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{
 			Name: claim.Name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},

@@ -14,8 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Whether a cluster would take the pods of a workload: only what it says against the pods counts, not what else keeps one
-// from being made.
+// Only Pod Security and SCC violations count as rejections.
 func TestTryPods(t *testing.T) {
 	t.Parallel()
 	const violates = `violates PodSecurity "restricted:latest": runAsNonRoot != true`
@@ -31,9 +30,9 @@ func TestTryPods(t *testing.T) {
 	refuses := func(message string) func(corev1.Pod) string { return func(corev1.Pod) string { return message } }
 	for _, test := range []struct {
 		name             string
-		says             func(corev1.Pod) string // why a pod is refused; empty: it is taken
+		says             func(corev1.Pod) string // empty to admit the pod
 		noNamespace      bool
-		level            string // of namespace default
+		level            string // Pod Security level of namespace default
 		refused, unknown string
 	}{
 		{name: "taken", says: refuses("")},
@@ -97,7 +96,7 @@ func TestTryPods(t *testing.T) {
 	}
 }
 
-// sentPod is the pod of a request, which clients write as Protocol Buffers.
+// sentPod decodes the protobuf body of a request.
 func sentPod(t *testing.T, r *http.Request) corev1.Pod {
 	t.Helper()
 	var pod corev1.Pod
@@ -115,7 +114,6 @@ func sentPod(t *testing.T, r *http.Request) corev1.Pod {
 	return pod
 }
 
-// A real API server takes a StatefulSet whose pods the namespace refuses.
 func TestRestrictedNamespaceRefusesPodsAlone(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -133,7 +131,7 @@ func TestRestrictedNamespaceRefusesPodsAlone(t *testing.T) {
 	}
 }
 
-// A pod is only tried out if pods would be made: an apply that changes nothing asks no more than it must.
+// A no-op apply must not cause a pod dry run.
 func TestPodsAreTriedWhereSomeAreMade(t *testing.T) {
 	t.Parallel()
 	settled := func() *unstructured.Unstructured {
@@ -169,7 +167,7 @@ func TestPodsAreTriedWhereSomeAreMade(t *testing.T) {
 	}
 }
 
-// CockroachDB's own manifests list the volume of their claim template in the pod too. The controller puts the claim in its place.
+// CockroachDB's upstream manifests also list the volumeClaimTemplate's volume in the pod spec.
 func TestAClaimTemplateReplacesTheVolumeOfItsName(t *testing.T) {
 	t.Parallel()
 	named := func(name string) map[string]any { return map[string]any{"name": name} }

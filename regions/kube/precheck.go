@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Precheck sends each write as a server-side dry run, and lists the namespace's ResourceQuotas. Each dry run sees today's objects, not
-// the effect of the writes before it, so the caller has to add up the quota usage.
+// Precheck sends each write as a server-side dry run, and lists the namespace's ResourceQuotas. Each dry run sees the current objects,
+// not the effect of earlier writes, so the caller has to add up the quota usage.
 func (r removals) Precheck(ctx context.Context, scope Scope, writes []regions.PlannedWrite) regions.Precheck {
 	var quotas corev1.ResourceQuotaList
 	var hidden string
@@ -99,7 +99,8 @@ func (r removals) dryRunDelete(ctx context.Context, ref regions.ObjectRef) error
 	return r.repeated(ctx, "dry-run deleting "+ref.String(), func(ctx context.Context) error {
 		return r.clientset.CoreV1().RESTClient().Delete().AbsPath(prefix, ref.APIVersion).
 			NamespaceIfScoped(ref.Namespace, ref.Namespace != "").Resource(mapping.Resource.Resource).Name(ref.Name).
-			Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type", "application/json").Body([]byte(`{"dryRun":["All"]}`)).Do(ctx).Error()
+			Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type",
+			"application/json").Body([]byte(`{"dryRun":["All"]}`)).Do(ctx).Error()
 	})
 }
 

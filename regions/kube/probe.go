@@ -14,44 +14,42 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// The label of probes and their pods; its value is the deployment. They have no other label, so that no selector of a
-// database finds them.
+// probeLabel has the deployment's name as its value. It is the only label on probes, so that no database selector matches them.
 const probeLabel = "quorate.dev/preflight"
 
-// probeContainer is the name of the container that listens.
 const probeContainer = "probe"
 
-// quorateProgram is the path of quorate in its images, the name server's as well as the probe's.
+// quorateProgram is the same in the DNS server and probe images.
 const quorateProgram = "/usr/local/bin/quorate"
 
-// Probe is a pod that listens, and in which commands of quorate can be run, for a short time. It belongs to a Job, whose
-// deadline the cluster enforces: even if whoever started it is gone, the pod ends then, and both are removed.
+// Probe is a short-lived pod that listens on ports and runs quorate commands, for connectivity checks. Its Job has a deadline, so the
+// cluster removes both even if quorate exits.
 type Probe struct {
 	Deployment, Namespace string
-	Name                  string // of the Job, unique
-	Image                 string // one of quorate
+	Name                  string // the Job's unique name
+	Image                 string // a quorate image
 	Ports                 []int
 	Lasts                 time.Duration
-	// NamespaceUser leaves the pod's user to the namespace, as OpenShift wants it.
+	// NamespaceUser omits runAsUser, so that OpenShift can assign a UID from the namespace's range.
 	NamespaceUser bool
 }
 
-// ProbeState is how far a probe has come.
+// ProbeState is the status of a probe's pod.
 type ProbeState struct {
-	Pod     string // its name, empty while there is none
-	Address string // its IP once it runs
-	Listens bool   // its node found it listening; never true if the node may not reach its pods
-	Waits   string // what it waits for, as the cluster says
-	Ended   string // how it ended, if it did
+	Pod     string // empty until the pod exists
+	Address string // the pod's IP, once it is running
+	Listens bool   // the readiness probe passed; never true if the kubelet cannot reach the pod
+	Waits   string // why the pod is pending
+	Ended   string // why the pod terminated, if it did
 }
 
-// probeJobs runs probes: pods that live for a short time, in which connections are tried.
+// probeJobs manages the Jobs of connectivity probes.
 type probeJobs struct {
 	*connection
 	commands commands
 }
 
-// StartProbe makes the Job. The probe must be ended even if this fails: an answer may have been lost.
+// StartProbe creates the Job. Call DeleteProbe even if this fails, because only the response may have been lost.
 func (j probeJobs) StartProbe(ctx context.Context, p Probe) error {
 	return j.request(ctx, "create probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
 		_, err := j.clientset.BatchV1().Jobs(p.Namespace).Create(ctx, p.job(), metav1.CreateOptions{FieldManager: ManagerQuorate})
@@ -59,7 +57,7 @@ func (j probeJobs) StartProbe(ctx context.Context, p Probe) error {
 	})
 }
 
-// ProbeState looks at the probe's pod.
+// ProbeState returns the status of the probe's pod.
 func (j probeJobs) ProbeState(ctx context.Context, p Probe) (ProbeState, error) {
 	pods, err := j.probePods(ctx, p)
 	if err != nil {
@@ -79,7 +77,7 @@ func probeStateOf(pod *corev1.Pod) ProbeState {
 			out.Waits = joined(s.State.Waiting.Reason, s.State.Waiting.Message)
 		case s.State.Terminated != nil:
 			out.Ended = joined(s.State.Terminated.Reason, s.State.Terminated.Message)
-		case s.Name == probeContainer: // containers that others put beside it do not count
+		case s.Name == probeContainer: // ignore injected sidecars
 			out.Listens = s.Ready
 		}
 	}
@@ -95,12 +93,12 @@ func probeStateOf(pod *corev1.Pod) ProbeState {
 		if out.Ended == "" && out.Waits == "" {
 			out.Address = pod.Status.PodIP
 		}
-	default: // it waits, as said above
+	default: // pending; Waits is already set
 	}
 	return out
 }
 
-// joined joins what is not empty with colons.
+// joined joins the non-empty parts with colons.
 func joined(parts ...string) string {
 	text := ""
 	for _, part := range parts {
@@ -115,7 +113,7 @@ func joined(parts ...string) string {
 	return text
 }
 
-// EndProbe deletes the Job, and with it its pods. It is no error if there is none.
+// EndProbe deletes the Job and its pods, if they exist.
 func (j probeJobs) EndProbe(ctx context.Context, p Probe) error {
 	background, now := metav1.DeletePropagationBackground, int64(0)
 	err := j.repeated(ctx, "delete probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
@@ -128,7 +126,7 @@ func (j probeJobs) EndProbe(ctx context.Context, p Probe) error {
 	return err
 }
 
-// ProbeLeft returns how many pods of the probe are left.
+// ProbeLeft returns how many of the probe's pods still exist.
 func (j probeJobs) ProbeLeft(ctx context.Context, p Probe) (int, error) {
 	pods, err := j.probePods(ctx, p)
 	return len(pods), err
@@ -146,7 +144,7 @@ func (j probeJobs) probePods(ctx context.Context, p Probe) ([]corev1.Pod, error)
 	return list.Items, nil
 }
 
-// ExecProbe runs quorate in the probe's pod, and returns what it printed. A command that failed is an error.
+// ExecProbe runs quorate in the probe's pod and returns its stdout. A non-zero exit code is an error.
 func (j probeJobs) ExecProbe(ctx context.Context, p Probe, pod string, args []string) (string, error) {
 	result, err := j.commands.Exec(ctx, ExecRequest{
 		Namespace: p.Namespace, Pod: pod, Container: probeContainer, Argv: append([]string{quorateProgram}, args...),
@@ -158,7 +156,7 @@ func (j probeJobs) ExecProbe(ctx context.Context, p Probe, pod string, args []st
 	return result.Stdout, err
 }
 
-// job returns the probe's Job, whose pod keeps to Pod Security level restricted, asks for next to nothing, and mounts no token.
+// job returns the probe's Job. Its pod meets the restricted Pod Security level, requests minimal resources and mounts no token.
 func (p Probe) job() *batchv1.Job {
 	seconds, none, grace := int64(p.Lasts.Seconds()), int32(0), int64(1)
 	labels := map[string]string{probeLabel: p.Deployment}
@@ -177,7 +175,7 @@ func (p Probe) pod(grace *int64) corev1.PodSpec {
 	for _, port := range p.Ports {
 		args = append(args, "--port="+strconv.Itoa(port))
 	}
-	last := intstr.FromInt(p.Ports[len(p.Ports)-1]) // reach.Listen opens them in order
+	last := intstr.FromInt(p.Ports[len(p.Ports)-1]) // reach.Listen opens the ports in order
 	runAs := &user
 	if p.NamespaceUser {
 		runAs = nil

@@ -20,7 +20,7 @@ func someProbe(lasts time.Duration) Probe {
 	}
 }
 
-// The cluster itself ends and removes a probe that nobody ends, and no selector of a database finds its pods.
+// The Job cleans itself up, and no database selector matches its pods.
 func TestProbeJob(t *testing.T) {
 	t.Parallel()
 	job := someProbe(90 * time.Second).job()
@@ -42,7 +42,7 @@ func TestProbeJob(t *testing.T) {
 	}
 }
 
-// A container runs before its program listens: an address that others ask too early refuses them.
+// A container is running before its process listens, so an early connection would be refused.
 func TestProbeListensBeforeItIsAsked(t *testing.T) {
 	t.Parallel()
 	readiness := someProbe(time.Minute).job().Spec.Template.Spec.Containers[0].ReadinessProbe
@@ -65,7 +65,6 @@ func TestProbeListensBeforeItIsAsked(t *testing.T) {
 	}
 }
 
-// If whoever started a probe died, nothing is left of it after its time; one that is ended is gone at once.
 func TestProbeIsRemoved(t *testing.T) {
 	t.Parallel()
 	c := newRig(t).open(t, Options{})
@@ -84,7 +83,7 @@ func TestProbeIsRemoved(t *testing.T) {
 			if !strings.Contains(state.Waits, "Image") || state.Address != "" {
 				t.Errorf("why it does not run: %+v", state)
 			}
-			for range 2 { // again is no error
+			for range 2 { // deleting is idempotent
 				if err := c.EndProbe(t.Context(), p); err != nil {
 					t.Error(err)
 				}

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// publishedKey is the key of what is known of the credentials, in a ConfigMap that has the same name as their Secret.
+	// publishedKey holds the token metadata in a ConfigMap with the same name as the credentials Secret.
 	publishedKey = "credentials.json"
-	// publishedEvery is how often the name server's pods publish it again though nothing has changed, and publishedFor how
-	// long it counts: an older quorate may have changed the Secret since without publishing that.
+	// publishedEvery is how often the DNS server pods republish unchanged metadata. It expires after publishedMetadataMaxAge, because an
+	// older quorate may have changed the Secret without publishing.
 	publishedEvery = time.Hour
 	publishedFor   = 3 * publishedEvery
 )
 
-// published is what a cluster publishes about its credentials: no token and no address.
+// published describes a cluster's credentials without tokens or addresses.
 type published struct {
-	Seen        time.Time                 `json:"seen"` // when the Secret was looked at
+	Seen        time.Time                 `json:"seen"` // when the Secret was read
 	Credentials map[string]credentialNote `json:"credentials"`
 }
 
-// publish writes down, for everybody, which credentials the Secret contains.
+// publish writes the ConfigMap, for users who cannot read the Secret.
 func (s credentialStore) publish(ctx context.Context, scope Scope, present *credentials, now time.Time) error {
 	data, err := json.Marshal(published{Seen: now.UTC().Truncate(time.Second), Credentials: present.notes})
 	if err != nil {
@@ -46,7 +46,7 @@ func (s credentialStore) publish(ctx context.Context, scope Scope, present *cred
 	return err
 }
 
-// publishedCredentials returns the credentials as far as they are known without the Secret; false: that is not known, or too old.
+// publishedCredentials returns false if the published metadata is missing, unreadable or expired.
 func (s credentialStore) publishedCredentials(ctx context.Context, scope Scope) (states []regions.Credential, known bool, err error) {
 	var stored *corev1.ConfigMap
 	err = s.read(ctx, "get ConfigMap/"+scope.Namespace+"/"+regions.CredentialsName(scope.Deployment),

@@ -7,7 +7,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// databaseWith returns the test StatefulSet with one more field in its container.
 func databaseWith(namespace, field string, value any) map[string]any {
 	set := database(namespace, 0)
 	pod := set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)

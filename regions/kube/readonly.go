@@ -6,16 +6,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// readOnly is why CompareReadOnly makes no dry run.
 const readOnly = "read-only mode: no server-side dry run"
 
-// CompareReadOnly is Compare that only reads (GET): each object is merged with the live one here, without what the API
-// server would fill in, and with ClientSide set. It cannot see conflicts, refusals, and what webhooks change.
+// CompareReadOnly is like Compare, but sends only GET requests. It merges each object client-side and sets ClientSide, so it cannot
+// detect defaults, conflicts, rejections or webhook mutations.
 func (c comparison) CompareReadOnly(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
 	return c.compareAll(ctx, scope, objects, c.beside)
 }
 
-// beside compares an object with the live one by merging them.
 func (c comparison) beside(ctx context.Context, t target) (regions.ObjectState, error) {
 	live, err := c.get(ctx, t)
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What the operator said about rebuilt clusters, and the replicas that come back, have keys of their own in the record. An
-// earlier version keeps them, and the second goes once all are back.
+// Rebuilt clusters and returning replicas have their own keys. returning.json is deleted once all replicas are back.
 func TestRebuiltInTheRecord(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{

@@ -22,14 +22,14 @@ import (
 // (kubernetes.io, "Recommended Labels").
 const managedByLabel = "app.kubernetes.io/managed-by"
 
-// mostLost is how many answers may be lost before the cluster counts as unreachable.
+// mostLost is the number of transient failures after which UpdateState gives up.
 const mostLost = 3
 
-// records keeps what quorate writes down in a cluster.
+// records reads and writes a deployment's state ConfigMap.
 type records struct{ *connection }
 
-// ReadRecord reads what quorate wrote down in this cluster; Exists is false if there is no record yet. A record that cannot
-// be read is an error: to act without it would be to act blindly.
+// ReadRecord reads the state ConfigMap. Exists is false if there is none yet. A corrupt critical key is an error, because acting without
+// it is unsafe.
 func (r records) ReadRecord(ctx context.Context, namespace, deployment string) (regions.Record, error) {
 	stored, err := r.getRecord(ctx, namespace, deployment)
 	if err != nil || stored == nil {
@@ -38,16 +38,15 @@ func (r records) ReadRecord(ctx context.Context, namespace, deployment string) (
 	return r.decodeRecord(stored)
 }
 
-// UpdateRecord reads the record, lets edit change it, and writes it if its resourceVersion is still the one read. It begins
-// again if somebody else wrote meanwhile, or if an answer was lost: edit may run several times, also on what it has
-// written. An edit that changes nothing writes nothing; if edit fails, its error is returned and nothing is written.
+// UpdateRecord reads the state ConfigMap, calls edit, and writes the result conditionally. It retries after a conflict or a lost
+// response, so edit may run several times, including on its own result. Nothing is written if edit changes nothing or returns an error.
 func (r records) UpdateRecord(ctx context.Context, namespace, deployment string, edit func(*regions.Record) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 	var last error
 	lost := 0
 	err := wait.ExponentialBackoffWithContext(ctx, backoff, func(ctx context.Context) (bool, error) {
 		last = r.editRecord(ctx, namespace, deployment, edit)
-		if transient(last) && !errors.Is(last, context.DeadlineExceeded) { // nobody waits that long twice
+		if transient(last) && !errors.Is(last, context.DeadlineExceeded) { // a timeout is not retried
 			lost++
 			return lost == mostLost, nil
 		}
@@ -107,7 +106,7 @@ func (r records) putRecord(ctx context.Context, stored *corev1.ConfigMap) error 
 	})
 }
 
-// getRecord reads the record's ConfigMap; nil if it does not exist.
+// getRecord returns nil if the ConfigMap does not exist.
 func (r records) getRecord(ctx context.Context, namespace, deployment string) (*corev1.ConfigMap, error) {
 	var stored *corev1.ConfigMap
 	err := r.read(ctx, fmt.Sprintf("get ConfigMap/%s/%s", namespace, regions.RecordName(deployment)),
@@ -125,7 +124,7 @@ func (r records) getRecord(ctx context.Context, namespace, deployment string) (*
 }
 
 func (r records) decodeRecord(stored *corev1.ConfigMap) (regions.Record, error) {
-	// Damage in the list of runs must not stop a run: those who read the list notice it.
+	// A corrupt run history must not block a run, so it is decoded only by its readers.
 	record := regions.Record{
 		Exists: stored.ResourceVersion != "", Runs: regions.Runs(stored.Data[keyRuns]),
 		Topologies: regions.Topologies(stored.BinaryData[keyTopologies]),
@@ -150,7 +149,7 @@ func (r records) decodeRecord(stored *corev1.ConfigMap) (regions.Record, error) 
 	return record, nil
 }
 
-// encodeRecord returns the record as a ConfigMap's data, sorted; keys that are not ours are kept.
+// encodeRecord returns the ConfigMap's data in a deterministic order, and preserves unknown keys.
 func encodeRecord(record regions.Record, stored map[string]string) (map[string]string, error) {
 	record.Inventory = append([]regions.ObjectRef{}, record.Inventory...) // never null
 	slices.SortFunc(record.Inventory, regions.ObjectRef.Compare)
@@ -178,7 +177,7 @@ func encodeRecord(record regions.Record, stored map[string]string) (map[string]s
 	return data, nil
 }
 
-// repairAdvice says how to repair a damaged key. Most describe only their own cluster, so another cluster's copy would be wrong.
+// repairAdvice says how to repair a corrupt key. Most keys describe only their own cluster, so another cluster's copy would be wrong.
 func repairAdvice(key string) string {
 	if key == keyDatabase {
 		return "restore this ConfigMap key from a backup, or from the same ConfigMap in another cluster"

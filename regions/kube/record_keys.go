@@ -6,19 +6,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recordKey is one key of the record's ConfigMap, a JSON document.
+// recordKey describes one JSON document in the state ConfigMap.
 type recordKey struct {
 	name string
-	at   any // its place in a record, as a pointer
-	// always: the key exists even if it says nothing. goes: it is deleted once it says nothing; others stay as they were.
+	at   any // pointer to the field that it is decoded into
+	// These select what happens to an empty value. If neither is set, the stored key is left unchanged.
 	always, goes bool
-	// only: nothing else says the same, so nobody may work with a damaged one. If one of the others is damaged, it counts
-	// as nothing, and stops nobody.
+	// only means that the data exists nowhere else, so corruption is an error. Any other corrupt key is treated as empty.
 	only bool
 }
 
-// recordKeys has one row for each key. Other versions of quorate keep keys that they do not know as they find them, so what
-// is new has a key of its own.
+// recordKeys lists all keys. Other versions of quorate preserve unknown keys but not unknown fields, so new data needs a new key.
 func recordKeys(r *regions.Record) []recordKey {
 	return []recordKey{
 		{name: "inventory.json", at: &r.Inventory, always: true, only: true},
@@ -44,15 +42,13 @@ func recordKeys(r *regions.Record) []recordKey {
 	}
 }
 
-// Keys that are named elsewhere too. The runs have readers of their own, which report damage, and their topologies are
-// among the binary data.
+// Keys that are referenced elsewhere. The run history is decoded by its readers, and its topologies are in binaryData.
 const (
 	keyDatabase   = "database.json"
 	keyRuns       = "runs.json"
 	keyTopologies = "topologies.json.gz"
 )
 
-// empty tells whether there is nothing to write down.
 func (k recordKey) empty() bool {
 	value := reflect.ValueOf(k.at).Elem()
 	if z, ok := reflect.TypeAssert[interface{ IsZero() bool }](value); ok && value.Kind() != reflect.Pointer {

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// A real API server refuses what package kustomize says that every API server refuses.
+// A real API server must reject the manifests that package kustomize reports as invalid.
 func TestRefusedByThisAPIServer(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

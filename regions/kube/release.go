@@ -7,10 +7,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Release gives up the partition as ManagerRollout. If nobody else owns it, it falls back to 0 (apps/v1
-// RollingUpdateStatefulSetStrategy), and the controller rolls a changed template out by itself. A partition that another
-// manager owns too stays at its value. replicas stays with ManagerRollout, at the value given: unowned, it would fall back
-// to 1. resourceVersion is a precondition, as for SetRollout; the new one is returned.
+// Release gives up ManagerRollout's ownership of the partition. Unless another manager owns it too, it defaults to 0 (apps/v1
+// RollingUpdateStatefulSetStrategy), and the controller rolls out template changes by itself. ManagerRollout keeps replicas at the given
+// value, which would otherwise default to 1. resourceVersion is a precondition, as in SetRollout, and the new one is returned.
 func (s statefulSets) Release(ctx context.Context, namespace, name string, replicas int, resourceVersion string) (string, error) {
 	if replicas < 0 || resourceVersion == "" {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: releasing the rolling-update partition requires the "+

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A released set keeps its replicas and their owner; its partition is nobody's and 0.
+// A released StatefulSet keeps its replicas and their owner. Its partition is 0 and has no owner.
 func TestRelease(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -29,7 +29,7 @@ func TestRelease(t *testing.T) {
 	if _, err := c.Release(t.Context(), namespace, "db", 3, ""); err == nil {
 		t.Error("a release without a resourceVersion was accepted")
 	}
-	// Its controller writes status all the time: take the newest picture, as the engine does.
+	// The controller keeps updating the status, so retry with the latest resourceVersion, as the engine does.
 	for range 20 {
 		if _, err = c.Release(t.Context(), namespace, "db", 3, seen); !errors.Is(err, ErrChanged) {
 			break
@@ -57,7 +57,6 @@ func TestRelease(t *testing.T) {
 	}
 }
 
-// Only managers that were named are forced, whatever value they have set.
 func TestApplyForcesNamedManagersAlone(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -85,7 +84,6 @@ func TestApplyForcesNamedManagersAlone(t *testing.T) {
 	}
 }
 
-// methods is a transport that notes the method of each request.
 type methods struct {
 	next http.RoundTripper
 	mu   sync.Mutex
@@ -99,7 +97,7 @@ func (m *methods) RoundTrip(r *http.Request) (*http.Response, error) {
 	return m.next.RoundTrip(r)
 }
 
-// Looking without dry runs sends only GET, and sees the same where nothing is filled in.
+// A read-only comparison and Observe send only GET requests.
 func TestCompareReadOnly(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

@@ -13,10 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Relieve ends the ownership of these managers in an object: their entries are taken out of its managed fields, as
-// client-go's csaupgrade does when an object changes hands (KEP-555). Fields keep their values; those that nobody else owns
-// are owned by nobody from then on. What a manager wrote through a subresource (status, scale) is left alone. Repeating it
-// is harmless. The error is ErrChanged if somebody wrote the object meanwhile, again and again.
+// Relieve removes the managers' entries from an object's managedFields, as client-go's csaupgrade does (KEP-555). Field values and
+// subresource entries (status, scale) are unchanged. It is idempotent, and returns ErrChanged after repeated conflicts.
 func (w writer) Relieve(ctx context.Context, ref regions.ObjectRef, managers []string) error {
 	if len(managers) == 0 {
 		return nil
@@ -42,8 +40,8 @@ func (w writer) relieve(ctx context.Context, t target, live *unstructured.Unstru
 	return err
 }
 
-// putManagers writes who manages the fields of an object, if that is still as it was seen. No field changes. If the answer
-// was lost, repeating the request finds the object changed, and looking at it again shows that it is done.
+// putManagers replaces managedFields if the object is unchanged since it was read. After a lost response, the retry fails with ErrChanged
+// and a new read shows the result.
 func (w writer) putManagers(
 	ctx context.Context, t target, live *unstructured.Unstructured, managed []metav1.ManagedFieldsEntry,
 ) (*unstructured.Unstructured, error) {
@@ -62,13 +60,12 @@ func (w writer) putManagers(
 	return after, w.conflict(t.ref, err)
 }
 
-// isOwnedBy tells whether an entry belongs to one of the managers, and not to a subresource.
+// isOwnedBy ignores subresource entries.
 func isOwnedBy(e metav1.ManagedFieldsEntry, managers []string) bool {
 	return e.Subresource == "" && slices.Contains(managers, e.Manager)
 }
 
-// withFormerOwners adds, to the managers that share fields with us, those of the managers given that own anything of a live
-// object. They are sorted.
+// withFormerOwners adds to shared those of the given managers that own any field of the live object, and sorts the result.
 func withFormerOwners(shared []string, live *unstructured.Unstructured, managers []string) []string {
 	out := slices.Clone(shared)
 	if live != nil {

@@ -15,18 +15,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// removals deletes from a cluster what Delete keeps.
+// removals deletes the kinds that Delete protects.
 type removals struct{ writer }
 
-// EndStatefulSet deletes a StatefulSet as it was seen (UID and resourceVersion are preconditions). Its pods are deleted
-// after it, each with its own grace period; its volume claims stay, unless its persistentVolumeClaimRetentionPolicy says
-// otherwise. It is no error if the set is gone.
+// EndStatefulSet deletes a StatefulSet and its pods, with the observed UID and resourceVersion as preconditions. Its PVCs remain unless
+// persistentVolumeClaimRetentionPolicy says otherwise. A missing StatefulSet is not an error.
 func (r removals) EndStatefulSet(ctx context.Context, namespace string, seen regions.StatefulSetState) error {
 	return r.deleteSet(ctx, namespace, seen, metav1.DeletePropagationBackground)
 }
 
-// OrphanStatefulSet is EndStatefulSet that leaves its pods, claims and revisions. The set is being deleted until the garbage collector has
-// taken it off the owners of all of them.
+// OrphanStatefulSet is like DeleteStatefulSet, but orphans the pods, PVCs and revisions. The StatefulSet is terminating until the garbage
+// collector has removed their owner references.
 func (r removals) OrphanStatefulSet(ctx context.Context, namespace string, seen regions.StatefulSetState) error {
 	return r.deleteSet(ctx, namespace, seen, metav1.DeletePropagationOrphan)
 }
@@ -45,7 +44,7 @@ func (r removals) deleteSet(ctx context.Context, namespace string, seen regions.
 	return r.conflict(ref, err)
 }
 
-// EraseClaim deletes a volume claim, and by its reclaim policy usually the volume.
+// EraseClaim deletes a PVC and, depending on the reclaim policy, its PV.
 func (r removals) EraseClaim(ctx context.Context, namespace, name string) error {
 	t, err := r.locate(ctx, regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: namespace, Name: name})
 	if err != nil {
@@ -59,8 +58,8 @@ func (r removals) EraseClaim(ctx context.Context, namespace, name string) error 
 	})
 }
 
-// RemoveNamespace deletes a namespace that quorate made, if nothing is left in it but what Kubernetes puts into every one.
-// Otherwise it stays, and why says what is in the way.
+// RemoveNamespace deletes a namespace that quorate created, if it contains only the objects that Kubernetes adds to every namespace.
+// Otherwise it returns the reason why the namespace remains.
 func (r removals) RemoveNamespace(ctx context.Context, name string) (why string, err error) {
 	t, err := r.locate(ctx, regions.ObjectRef{APIVersion: "v1", Kind: "Namespace", Name: name})
 	if err != nil {
@@ -85,7 +84,7 @@ func (r removals) RemoveNamespace(ctx context.Context, name string) (why string,
 	return "", r.deleteSeen(ctx, t, live)
 }
 
-// contents returns the first few objects that are found in a namespace, of every kind that can be deleted.
+// contents returns the first few objects of any deletable kind in a namespace.
 func (r removals) contents(ctx context.Context, namespace string) ([]string, error) {
 	const shown = 3
 	var lists []*metav1.APIResourceList
@@ -103,7 +102,7 @@ func (r removals) contents(ctx context.Context, namespace string) ([]string, err
 			return nil, fmt.Errorf("cluster %s: %w", r.name, err)
 		}
 		for _, resource := range list.APIResources {
-			// they go with others, or by themselves
+			// These are garbage-collected or expire.
 			passing := slices.Contains([]string{"endpoints", "endpointslices", "events", "controllerrevisions"}, resource.Name)
 			if passing || !slices.Contains(resource.Verbs, "delete") || !slices.Contains(resource.Verbs, "list") ||
 				strings.Contains(resource.Name, "/") {
@@ -121,7 +120,6 @@ func (r removals) contents(ctx context.Context, namespace string) ([]string, err
 	return left, nil
 }
 
-// listed returns the objects of one kind that somebody would miss.
 func (r removals) listed(ctx context.Context, kind schema.GroupVersionResource, namespace string) ([]string, error) {
 	var list *unstructured.UnstructuredList
 	err := r.read(ctx, "list "+kind.Resource+" in namespace "+namespace, func(ctx context.Context) (err error) {
@@ -140,7 +138,7 @@ func (r removals) listed(ctx context.Context, kind schema.GroupVersionResource, 
 	return out, nil
 }
 
-// ofTheSystem recognises what Kubernetes and OpenShift put into every namespace, and what is about to go.
+// ofTheSystem recognises the objects that Kubernetes and OpenShift add to every namespace, and terminating objects of other kinds.
 func ofTheSystem(o *unstructured.Unstructured) bool {
 	switch o.GetKind() {
 	case "ConfigMap":
@@ -154,9 +152,9 @@ func ofTheSystem(o *unstructured.Unstructured) bool {
 	return o.GetDeletionTimestamp() != nil
 }
 
-// ForgetLease deletes a Lease that names no holder.
+// ForgetLease deletes a Lease that has no holder.
 //
-// Deprecated: EndLease also deletes one whose holder is dead.
+// Deprecated: Use DeleteLease, which also deletes a Lease whose holder is dead.
 func (r removals) ForgetLease(ctx context.Context, namespace, name string) error {
 	t, err := r.locate(ctx, regions.ObjectRef{APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Namespace: namespace, Name: name})
 	if err != nil {

@@ -16,49 +16,47 @@ import (
 )
 
 const (
-	// renewalEvery is how often the tokens are looked at, plus a random time of up to as much again, so that the replicas
-	// of one name server seldom renew the same token.
+	// renewalEvery is jittered by up to 100%, so that DNS server replicas rarely renew the same token.
 	renewalEvery = 30 * time.Second
-	// renewalTold is how often it is logged again that a token cannot be renewed.
+	// renewalTold is how often a persistent renewal failure is logged.
 	renewalTold = time.Hour
-	// storeAttempts is how often a write is tried if the Secret keeps changing.
+	// storeAttempts limits the retries after a conflict.
 	storeAttempts = 3
 )
 
-// RenewalScope says whose tokens are renewed.
+// RenewalScope selects the tokens to renew.
 type RenewalScope struct {
 	Deployment string
-	Namespace  string // of the Secret, in the own cluster
-	// Namespaces are those of the ServiceAccounts, by cluster. A token for any other cluster is left alone.
+	Namespace  string // of the Secret in the local cluster
+	// Namespaces maps clusters to the namespace of their ServiceAccount. Tokens for other clusters are not renewed.
 	Namespaces map[string]string
 	Now        func() time.Time
 }
 
-// Renewal keeps the tokens alive with which the name server of one cluster watches the others. While a token is valid, it
-// asks the other API server for the next one (TokenRequest) before half of its lifetime is over, uses that from then on,
-// and writes it to its own cluster's Secret, where a restart, the other replicas and a run find it. Several replicas may do
-// so at once: a write fails if the Secret has changed since it was read, and is given up if the Secret then has a token
-// that is as young. A run issues the first token, and another one if the last has expired.
+// Renewal renews the tokens with which a cluster's DNS server watches the other clusters. Before half of a token's lifetime has passed,
+// it uses the token to request the next one (TokenRequest), switches to that, and stores it in the local credentials Secret. Concurrent
+// replicas are safe: writes are conditional, and a token is dropped if the Secret has one that is at least as new. A run issues the first
+// token, and replaces an expired one.
 type Renewal struct {
 	own     *Cluster
 	mounted *Mounted
 	scope   RenewalScope
 	log     *slog.Logger
 
-	known   *credentials     // the Secret as last read
-	told    published        // what was last published about it
-	pending map[string]Grant // renewed, and not in the Secret yet
+	known   *credentials
+	told    published
+	pending map[string]Grant // renewed but not stored yet
 	warned  map[string]time.Time
 }
 
-// NewRenewal needs the own cluster, whose Secret it keeps up to date, and the ways into the others.
+// NewRenewal returns a renewer that updates the Secret in the local cluster and reaches the other clusters through mounted.
 func NewRenewal(own *Cluster, mounted *Mounted, scope RenewalScope) *Renewal {
 	return &Renewal{
 		own: own, mounted: mounted, scope: scope, log: mounted.opts.Logger, pending: map[string]Grant{}, warned: map[string]time.Time{},
 	}
 }
 
-// Run looks at the tokens until ctx is done. What fails is logged, and tried again.
+// Run renews tokens until ctx is done. Failures are logged and retried.
 func (r *Renewal) Run(ctx context.Context) {
 	wait.JitterUntilWithContext(ctx, func(ctx context.Context) {
 		if err := r.Look(ctx); err != nil && ctx.Err() == nil {
@@ -67,7 +65,7 @@ func (r *Renewal) Run(ctx context.Context) {
 	}, renewalEvery, 1, true)
 }
 
-// Look renews the tokens that are due now, and stores them. If a cluster refuses, that is logged.
+// Look renews and stores the tokens that are due. A failure in a remote cluster is only logged.
 func (r *Renewal) Look(ctx context.Context) error {
 	present, err := r.own.readCredentials(ctx, r.secretScope())
 	if err != nil && r.known == nil {
@@ -89,8 +87,7 @@ func (r *Renewal) Look(ctx context.Context) error {
 	return err
 }
 
-// publish publishes what the Secret contains, if that has changed or was last published a while ago. The right to do so
-// comes with the credentials that a run issues; without it nothing is published.
+// publish publishes the token metadata if it has changed or is old. That fails harmlessly until a run has granted the permission.
 func (r *Renewal) publish(ctx context.Context) {
 	now := r.scope.Now()
 	if now.Sub(r.told.Seen) < publishedEvery && maps.Equal(r.told.Credentials, r.known.notes) {
@@ -106,7 +103,7 @@ func (r *Renewal) secretScope() Scope {
 	return Scope{Deployment: r.scope.Deployment, Namespace: r.scope.Namespace}
 }
 
-// forget drops the tokens that the Secret has got meanwhile, from this replica or from anybody else.
+// forget drops pending tokens for which the Secret has an equally new token, a different ServiceAccount or no entry.
 func (r *Renewal) forget(present *credentials) {
 	maps.DeleteFunc(r.pending, func(cluster string, g Grant) bool {
 		note, noted := present.notes[cluster]
@@ -114,13 +111,11 @@ func (r *Renewal) forget(present *credentials) {
 	})
 }
 
-// due tells whether less than three fifths of a token's lifetime is left. That is sooner than a plan renews it, which waits
-// for half, so that a plan has something to say only if this failed.
+// due reports whether less than three fifths of the lifetime remain. A plan renews at half, so it only has to act if this renewal failed.
 func (r *Renewal) due(issued, expires time.Time) bool {
 	return expires.Sub(r.scope.Now()) < expires.Sub(issued)*3/5
 }
 
-// renew asks one cluster for a new token if the present one is due.
 func (r *Renewal) renew(ctx context.Context, cluster string) {
 	note := r.known.notes[cluster]
 	issued, expires := note.Issued, note.Expires
@@ -159,7 +154,7 @@ func (r *Renewal) ask(ctx context.Context, cluster, namespace, account string) e
 	return nil
 }
 
-// store writes the pending tokens, beside everything else that the Secret contains.
+// store merges the pending tokens into the Secret.
 func (r *Renewal) store(ctx context.Context) error {
 	for range storeAttempts {
 		scope := r.secretScope()
@@ -188,7 +183,7 @@ func (r *Renewal) store(ctx context.Context) error {
 		regions.CredentialsName(r.scope.Deployment), ErrChanged)
 }
 
-// tell logs a failure of one cluster, or of the whole, once in a while.
+// tell logs at most one warning per renewalWarningInterval for each cluster, or for "" if the failure is general.
 func (r *Renewal) tell(cluster, text string, err error) {
 	now := r.scope.Now()
 	if last, before := r.warned[cluster]; before && now.Sub(last) < renewalTold {

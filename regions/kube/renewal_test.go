@@ -25,18 +25,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keeper plays two API servers at one address: the own cluster's, which keeps the Secret, and the other one's, which gives
-// tokens to those who have one that it takes.
+// keeper simulates two API servers at one address: the local one, which stores the Secret, and the remote one, which issues tokens.
 type keeper struct {
 	mu      sync.Mutex
 	secret  map[string]any
 	version int
-	takes   string // the token that the other cluster takes; empty: any that it gave
+	takes   string // the only token that the remote cluster accepts
 	given   []string
-	denied  int // requests with another token
-	refuses int // this many writes meet a Secret that has changed meanwhile
+	denied  int // requests with an invalid token
+	refuses int // how many more writes fail with a conflict
 	down    bool
-	expires time.Time // of the tokens to give
+	expires time.Time // of newly issued tokens
 
 	downAfterConflict bool // the local cluster becomes unavailable after it rejects a write
 }
@@ -98,7 +97,7 @@ func (k *keeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// stored returns the token in the Secret, and what its note says.
+// stored returns the token in the Secret and its metadata.
 func (k *keeper) stored(t *testing.T) (string, credentialNote) {
 	t.Helper()
 	k.mu.Lock()
@@ -116,7 +115,7 @@ func (k *keeper) stored(t *testing.T) (string, credentialNote) {
 	return string(token), notes["euw1"]
 }
 
-// renewing is a Renewal of use1, which watches euw1 by a token of 90 days.
+// renewing is a TokenRenewer in use1, which watches euw1 with a 90-day token.
 type renewing struct {
 	*Renewal
 	*keeper
@@ -172,8 +171,7 @@ func (r *renewing) look(t *testing.T) {
 	}
 }
 
-// TestRenewal: a token is replaced before half of its lifetime is over, in the Secret and in use, though the file in the
-// pod still has the former one.
+// The new token is stored and used, even while the mounted file still has the previous one.
 func TestRenewal(t *testing.T) {
 	t.Parallel()
 	r := newRenewing(t)
@@ -189,7 +187,7 @@ func TestRenewal(t *testing.T) {
 	if r.look(t); len(r.given) != 1 {
 		t.Errorf("renewed again: %q", r.given)
 	}
-	r.now, r.expires = r.now.Add(60*renewalDay), r.expires.Add(90*renewalDay) // the first token, which the file has, has expired
+	r.now, r.expires = r.now.Add(60*renewalDay), r.expires.Add(90*renewalDay) // the first token, still in the file, has expired
 	r.look(t)
 	if token, _ := r.stored(t); token != "token-2" || r.denied != 0 {
 		t.Errorf("the Secret has %s; %d requests with a former token", token, r.denied)
@@ -207,7 +205,7 @@ func TestRenewal(t *testing.T) {
 	}
 }
 
-// TestRenewalRaces: an older token does not overwrite what somebody else wrote first, and nothing that was renewed is lost.
+// A renewed token is kept until it can be stored.
 func TestRenewalRaces(t *testing.T) {
 	t.Parallel()
 	r := newRenewing(t)
@@ -229,7 +227,7 @@ func TestRenewalRaces(t *testing.T) {
 	}
 }
 
-// TestRenewalWithoutItsOwnCluster: a token is renewed even if it cannot be stored, and stored once that works.
+// The token is renewed anyway, and stored once the cluster is back.
 func TestRenewalWithoutItsOwnCluster(t *testing.T) {
 	t.Parallel()
 	r := newRenewing(t)
@@ -263,7 +261,7 @@ func TestRenewalContinuesAfterFailedReread(t *testing.T) {
 	}
 }
 
-// TestRenewalTooLate: an expired token renews nothing. That is logged, and not again at once.
+// The failure is logged once.
 func TestRenewalTooLate(t *testing.T) {
 	t.Parallel()
 	r := newRenewing(t)

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// renewed are tokens that are used instead of those in the files, until the files change: a Secret takes a minute or so to
-// get into a pod, and may not have been written at all.
+// renewed holds renewed tokens that replace the mounted ones until the files change. A Secret update takes about a minute to reach a pod,
+// and may have failed.
 type renewed struct {
 	mu     sync.Mutex
 	tokens map[string]renewedToken
@@ -19,12 +19,11 @@ type renewed struct {
 
 type renewedToken struct {
 	token *secretToken
-	file  []byte // what the file contained then
+	file  []byte // the token file's content at the time of the renewal
 }
 
-// use makes a token the one that counts for a cluster.
 func (m *Mounted) use(cluster string, token *secretToken) {
-	file, _ := os.ReadFile(m.tokenFile(cluster)) // a file that cannot be read has nothing yet
+	file, _ := os.ReadFile(m.tokenFile(cluster)) // an unreadable file counts as empty
 	m.renewed.mu.Lock()
 	defer m.renewed.mu.Unlock()
 	if m.renewed.tokens == nil {
@@ -37,8 +36,8 @@ func (m *Mounted) tokenFile(cluster string) string {
 	return filepath.Join(m.dir, regions.CredentialsToken(cluster))
 }
 
-// followFiles replaces renewed tokens whose files have changed: what was written last counts. client-go itself would go on
-// for a minute with what it read from the file before.
+// followFiles replaces an override whose file has changed, so that the latest write wins. client-go would keep using its cached token for
+// up to a minute.
 func (m *Mounted) followFiles() {
 	m.renewed.mu.Lock()
 	defer m.renewed.mu.Unlock()
@@ -55,8 +54,7 @@ func (r *renewed) token(cluster string) *secretToken {
 	return r.tokens[cluster].token
 }
 
-// bearer sends the renewed token if there is one. client-go's own RoundTripper, which is around it, has set the one that
-// was in the file before.
+// bearer replaces the Authorization header that client-go's outer RoundTripper has set, if there is a renewed token.
 type bearer struct {
 	next    http.RoundTripper
 	renewed *renewed
@@ -65,7 +63,7 @@ type bearer struct {
 
 var _ http.RoundTripper = bearer{}
 
-// RoundTrip is http.RoundTripper's.
+// RoundTrip implements http.RoundTripper.
 func (b bearer) RoundTrip(request *http.Request) (*http.Response, error) {
 	if token := b.renewed.token(b.cluster); token != nil {
 		request = request.Clone(request.Context())
@@ -74,5 +72,5 @@ func (b bearer) RoundTrip(request *http.Request) (*http.Response, error) {
 	return b.next.RoundTrip(request)
 }
 
-// WrappedRoundTripper lets client-go find the transport inside (apimachinery, util/net).
+// WrappedRoundTripper exposes the inner transport to client-go (apimachinery, util/net).
 func (b bearer) WrappedRoundTripper() http.RoundTripper { return b.next }

@@ -8,22 +8,22 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// request makes one request within the request timeout, and explains its failure.
+// request sends one request with the request timeout, and classifies its error.
 func (c *connection) request(ctx context.Context, attempt string, do func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(c.logged(ctx), c.timeout)
 	defer cancel()
 	return c.dial.do(bounded, do, func(err error) error { return c.explain(ctx, attempt, err) })
 }
 
-// read is request for something that only reads.
+// read is like doRequest, but also classifies a 500 as Unreachable.
 func (c *connection) read(ctx context.Context, attempt string, do func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(c.logged(ctx), c.timeout)
 	defer cancel()
 	return c.dial.do(bounded, do, func(err error) error { return c.explainRead(ctx, attempt, err) })
 }
 
-// repeated makes an idempotent request, and repeats it after a lost connection or a 5xx. After a 429 the client does so by
-// itself, when the time that the server names has passed (Retry-After). The request timeout limits all attempts together.
+// repeated sends an idempotent request, and retries after a lost connection or a 5xx. client-go itself retries a 429 after Retry-After.
+// The request timeout covers all attempts.
 func (c *connection) repeated(ctx context.Context, attempt string, do func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(c.logged(ctx), c.timeout)
 	defer cancel()
@@ -34,12 +34,12 @@ func (c *connection) repeated(ctx context.Context, attempt string, do func(conte
 		return !transient(last), nil
 	})
 	if last == nil && err != nil {
-		return c.explain(ctx, attempt, err) // given up before the first attempt
+		return c.explain(ctx, attempt, err) // cancelled before the first attempt
 	}
 	return last
 }
 
-// together runs all tasks at once, and waits for all of them.
+// together waits for all tasks, and combines their errors.
 func together(tasks ...func() error) error {
 	errs := make([]error, len(tasks))
 	var group sync.WaitGroup

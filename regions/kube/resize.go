@@ -15,11 +15,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// resizes changes the sizes of volumes, and asks beforehand whether it could.
+// resizes expands PVCs, and checks beforehand whether that is possible.
 type resizes struct{ *connection }
 
-// GrowClaim has a claim ask for another size, and changes nothing else. If the claim is gone, or another one has its name, the error is
-// an ErrChanged.
+// GrowClaim changes only the requested size of a PVC. It returns ErrChanged if the PVC was deleted or recreated.
 func (r resizes) GrowClaim(ctx context.Context, namespace string, seen regions.ClaimState, size string) error {
 	err := r.askFor(ctx, namespace, seen, size, nil)
 	if apierrors.IsNotFound(err) || otherUID(err) {
@@ -28,7 +27,7 @@ func (r resizes) GrowClaim(ctx context.Context, namespace string, seen regions.C
 	return r.conflict(claimObject(namespace, seen.Name), err)
 }
 
-// askFor patches the size that a claim asks for. The patch has the UID, which cannot change: so it fits no other claim of that name.
+// askFor includes the immutable UID in the patch, so that it fails for another PVC of the same name.
 func (r resizes) askFor(ctx context.Context, namespace string, seen regions.ClaimState, size string, dryRun []string) error {
 	ref := claimObject(namespace, seen.Name)
 	patch, err := json.Marshal(fields{
@@ -44,14 +43,13 @@ func (r resizes) askFor(ctx context.Context, namespace string, seen regions.Clai
 	})
 }
 
-// otherUID recognises the refusal of a patch that has the UID of another object.
 func otherUID(err error) bool {
 	cause, found := apierrors.StatusCause(err, metav1.CauseTypeFieldValueInvalid)
 	return found && cause.Field == "metadata.uid"
 }
 
-// StorageOffer asks by dry runs whether these claims may have the sizes of their templates, and reads the namespace's quotas and the names
-// of the classes, all at once. A dry run counts against a quota by itself: what all of them need together is for the caller to add up.
+// StorageOffer dry-runs the expansion of each PVC, and lists the ResourceQuotas and StorageClasses concurrently. Each dry run is checked
+// against the quota separately, so the caller has to add up the total.
 func (r resizes) StorageOffer(ctx context.Context, namespace string, volumes []regions.Volume) regions.StorageOffer {
 	var quotas corev1.ResourceQuotaList
 	var classes storagev1.StorageClassList

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A claim grows only under its own UID, a dry run changes nothing, and a StatefulSet with another size is compared without a refusal.
+// An expansion requires the PVC's UID, a dry run changes nothing, and Compare does not reject a StatefulSet with a new size.
 func TestAVolumeGrows(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

@@ -13,29 +13,29 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What a claim goes through while it grows (kubernetes-csi/external-resizer, pkg/controller/expand_and_recover.go and resize_status.go;
+// A PVC expansion has these phases (kubernetes-csi/external-resizer, pkg/controller/expand_and_recover.go and resize_status.go;
 // kubernetes, pkg/volume/util/resize_util.go and operationexecutor/node_expander.go):
 //
-//  1. The resizer sets the condition Resizing, allocatedResources to the size that it works on, and ControllerResizeInProgress.
-//  2. After a final error of the driver it adds ControllerResizeError, and for some codes ControllerResizeInfeasible. Any error is an
-//     Event VolumeResizeFailed of the claim. Without KEP-1790 that Event is all there is.
-//  3. Once the volume has grown it adds FileSystemResizePending and NodeResizePending. The conditions of 1 and 2 stay.
-//  4. The kubelet sets NodeResizeInProgress. After a final error it adds NodeResizeError, and perhaps NodeResizeInfeasible; errors are
-//     Events of the pod. In the end it sets the capacity, and removes all of this.
+//   - The resizer sets the Resizing condition, allocatedResources and ControllerResizeInProgress.
+//   - After a final driver error, it adds ControllerResizeError and, for some codes, ControllerResizeInfeasible. Every error is also a
+//     VolumeResizeFailed event on the PVC, which is the only signal without KEP-1790.
+//   - Once the volume is expanded, it adds FileSystemResizePending and NodeResizePending. The earlier conditions remain.
+//   - The kubelet sets NodeResizeInProgress. After a final error, it adds NodeResizeError and possibly NodeResizeInfeasible; its errors
+//     are events on the pod. On success, it sets the capacity and clears all of this.
 //
-// A condition that is set again keeps its first time and message, so an Event may know better.
+// A condition that is set again keeps its original time and message, so an event may be more recent.
 const (
 	eventVolumeFailed     = "VolumeResizeFailed"
 	eventFileSystemFailed = "FileSystemResizeFailed"
 )
 
-// grows reports whether a claim has a volume that is smaller than it asks for.
+// grows reports whether a PVC's capacity is less than its request.
 func grows(claim *corev1.PersistentVolumeClaim) bool {
 	has := claim.Status.Capacity.Storage()
 	return !has.IsZero() && has.Cmp(*claim.Spec.Resources.Requests.Storage()) < 0
 }
 
-// resizeOf says how far a claim has grown, going by its status alone.
+// resizeOf derives the progress of an expansion from the PVC's status only.
 func resizeOf(claim *corev1.PersistentVolumeClaim) regions.Resize {
 	if !grows(claim) {
 		return regions.Resize{}
@@ -56,7 +56,7 @@ func resizeOf(claim *corev1.PersistentVolumeClaim) regions.Resize {
 	}
 	failure, failed := claimCondition(claim, corev1.PersistentVolumeClaimControllerResizeError)
 	switch {
-	case !present: // the error is about a size that is no longer asked for
+	case !present: // the error refers to an earlier request
 	case status == corev1.PersistentVolumeClaimControllerResizeInfeasible:
 		return staged(regions.ResizeInfeasible, failure)
 	case failed:
@@ -65,7 +65,7 @@ func resizeOf(claim *corev1.PersistentVolumeClaim) regions.Resize {
 	return regions.Resize{}
 }
 
-// onNode reports whether the volume has grown, and the rest is for the kubelet.
+// onNode reports whether the volume is expanded and only the kubelet's part remains.
 func onNode(claim *corev1.PersistentVolumeClaim) bool {
 	if status := claim.Status.AllocatedResourceStatuses[corev1.ResourceStorage]; status != "" {
 		return strings.HasPrefix(string(status), "NodeResize")
@@ -74,10 +74,10 @@ func onNode(claim *corev1.PersistentVolumeClaim) bool {
 	return pending
 }
 
-// failureStage tells from the words of a resizer or a kubelet whether a driver only waits until the volume is not in use. It says so
-// with FAILED_PRECONDITION (CSI specification, "ControllerExpandVolume Errors" and "NodeExpandVolume Errors"); after that the resizer
-// has a sentence of its own. Azure's driver says it with INTERNAL (azuredisk-csi-driver, ResizeDisk), and passes on Azure's own error
-// for an attached disk that would exceed 4 TiB. After such an answer a kubelet enlarges the file system when it next mounts the volume.
+// failureStage detects from a resizer or kubelet message whether the driver is only waiting for the volume to be detached. Drivers signal
+// that with FAILED_PRECONDITION (CSI specification, "ControllerExpandVolume Errors" and "NodeExpandVolume Errors"), after which the
+// resizer uses its own message. Azure's driver uses INTERNAL (azuredisk-csi-driver, ResizeDisk), and forwards Azure's error for an
+// attached disk that would exceed 4 TiB. In the node phase, the kubelet then resizes the file system at the next mount.
 func failureStage(message string, onNode bool) regions.ResizeStage {
 	inUse := slices.ContainsFunc([]string{
 		"code = FailedPrecondition", "only supports offline expansion", "only supported on Unattached disk",
@@ -96,7 +96,6 @@ func staged(stage regions.ResizeStage, by corev1.PersistentVolumeClaimCondition)
 	return regions.Resize{Stage: stage, Since: by.LastTransitionTime.Time, Answer: by.Message}
 }
 
-// claimCondition returns a condition if it is true.
 func claimCondition(
 	claim *corev1.PersistentVolumeClaim, kind corev1.PersistentVolumeClaimConditionType,
 ) (corev1.PersistentVolumeClaimCondition, bool) {
@@ -108,7 +107,7 @@ func claimCondition(
 	return corev1.PersistentVolumeClaimCondition{}, false
 }
 
-// explainResizes adds what Events say about the claims that grow. The state does without them if they may not be listed.
+// explainResizes refines the status of expanding PVCs with warning events, if they can be listed.
 func (w workloads) explainResizes(ctx context.Context, l listing, state *regions.ClusterState) {
 	if !slices.ContainsFunc(state.Claims, func(c regions.ClaimState) bool {
 		return c.Capacity != "" && regions.Bytes(c.Capacity) < regions.Bytes(c.Size)
@@ -124,7 +123,7 @@ func (w workloads) explainResizes(ctx context.Context, l listing, state *regions
 	}
 }
 
-// withEvents is resizeOf, and the newest failure that an Event tells of the present request in its present stage.
+// withEvents combines resizeStatus with the latest failure event for the current request and phase.
 func withEvents(claim *corev1.PersistentVolumeClaim, pods []*corev1.Pod, events []corev1.Event) regions.Resize {
 	resize := resizeOf(claim)
 	if resize.Stage == regions.ResizeInfeasible {
@@ -148,7 +147,7 @@ func withEvents(claim *corev1.PersistentVolumeClaim, pods []*corev1.Pod, events 
 	return resize
 }
 
-// failureOf reports whether an Event is a failure of whoever has to act on the claim now. Those of a pod name the volume.
+// failureOf reports whether an event is a failure in the PVC's current phase. Pod events are matched by the PV's name.
 func failureOf(e corev1.Event, claim *corev1.PersistentVolumeClaim, pods []*corev1.Pod) bool {
 	switch {
 	case e.Reason != eventVolumeFailed && e.Reason != eventFileSystemFailed:
@@ -160,7 +159,7 @@ func failureOf(e corev1.Event, claim *corev1.PersistentVolumeClaim, pods []*core
 		slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return p.UID == e.InvolvedObject.UID })
 }
 
-// events lists some Events of a namespace; none if they cannot be read.
+// events returns nil on errors.
 func (w workloads) events(ctx context.Context, namespace, selector string) []corev1.Event {
 	var list *corev1.EventList
 	err := w.read(ctx, "list events in namespace "+namespace, func(ctx context.Context) (err error) {

@@ -29,7 +29,7 @@ func warning(at int64, of types.UID, reason, message string) []corev1.Event {
 	}}
 }
 
-// growingClaim has 1Gi, and has asked for 2Gi since second 8.
+// growingClaim returns a PVC with a capacity of 1Gi that requested 2Gi at second 8.
 func growingClaim(status corev1.ClaimResourceStatus, allocated string, conditions claimConditions) *corev1.PersistentVolumeClaim {
 	size := func(text string) corev1.ResourceList {
 		return corev1.ResourceList{corev1.ResourceStorage: quantity.MustParse(text)}
@@ -48,7 +48,7 @@ func growingClaim(status corev1.ClaimResourceStatus, allocated string, condition
 	return claim
 }
 
-// The words of drivers, of the resizer and of the kubelet.
+// Error messages of CSI drivers, the resizer and the kubelet.
 const (
 	saysInUse   = "failed to expand pvc with rpc error: code = FailedPrecondition desc = attached"
 	saysOffline = "Unable to expand bank/data because CSI driver d only supports offline expansion and volume is currently in-use"

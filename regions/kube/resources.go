@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What may be in regions.ClusterResources.NotLooked.
+// Names of resources that could not be listed, for [regions.ClusterResources.NotLooked].
 const (
 	unseenNodes   = "nodes"
 	unseenPods    = "pods of all namespaces"
@@ -29,8 +29,8 @@ const (
 	unseenLimits  = "limit ranges"
 )
 
-// ReadResources reads what the cluster offers to a deployment, in eight requests, all at once. What may not be read is
-// named in NotLooked. now is our own clock, which is read before and after one of the requests.
+// ReadResources concurrently reads the capacity and limits that the cluster offers a deployment. Forbidden resources are listed in
+// NotLooked. now is the local clock, for measuring skew.
 func (s inspector) ReadResources(ctx context.Context, namespace string, now func() time.Time) (regions.ClusterResources, error) {
 	g := regions.ClusterResources{Cluster: s.name}
 	var nodes corev1.NodeList
@@ -65,12 +65,12 @@ func (s inspector) ReadResources(ctx context.Context, namespace string, now func
 	return g, err
 }
 
-// Ground is another name of ReadResources, for callers that know it by this one.
+// Ground is an alias of ReadResources, kept for compatibility.
 func (s inspector) Ground(ctx context.Context, namespace string, now func() time.Time) (regions.Ground, error) {
 	return s.ReadResources(ctx, namespace, now)
 }
 
-// look lists one resource. If it may not be listed, unseen is set to what it is.
+// look lists a resource. If that is forbidden, it stores the resource's name in forbidden instead of failing.
 func look[T any](
 	ctx context.Context, c *connection, what string, unseen *string, into *T, list func(context.Context, metav1.ListOptions) (*T, error),
 ) error {
@@ -88,11 +88,11 @@ func look[T any](
 	return err
 }
 
-// clock reads the version, and the server's clock from the answer's Date (RFC 9110 section 6.6.1). That has whole seconds,
-// so it may be off by half a second and half of the round trip.
+// clock also returns the server version. It reads the server's time from the Date header (RFC 9110 section 6.6.1), so the uncertainty is
+// half a second plus half the round trip.
 func (s inspector) clock(ctx context.Context, now func() time.Time) (version string, skew, within time.Duration, err error) {
 	if version, err = s.basics.version(ctx); err != nil {
-		return "", 0, 0, err // without an error there is a connection now
+		return "", 0, 0, err // on success, the connection is established before the measurement
 	}
 	address, _, err := rest.DefaultServerUrlFor(s.config)
 	if err != nil {
@@ -109,7 +109,7 @@ func (s inspector) clock(ctx context.Context, now func() time.Time) (version str
 			return err
 		}
 		after := now()
-		_, _ = io.Copy(io.Discard, answer.Body) // the connection is used again; only the head counts
+		_, _ = io.Copy(io.Discard, answer.Body) // drain the body so that the connection is reused
 		if err := answer.Body.Close(); err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func storageClasses(items []storagev1.StorageClass) []regions.StorageClass {
 	return out
 }
 
-// freeCapacity returns the nodes that take pods, and what is free on them.
+// freeCapacity returns the unrequested resources of each schedulable node.
 func freeCapacity(nodes []corev1.Node, pods []corev1.Pod) []regions.NodeRoom {
 	taken := map[string]*regions.NodeRoom{}
 	for i := range pods {
@@ -175,7 +175,7 @@ func freeCapacity(nodes []corev1.Node, pods []corev1.Pod) []regions.NodeRoom {
 	return out
 }
 
-// schedulable tells whether a node is ready, and not cordoned.
+// schedulable reports whether a node is ready and not cordoned.
 func schedulable(n *corev1.Node) bool {
 	return !n.Spec.Unschedulable && isReady(n)
 }
@@ -186,7 +186,7 @@ func isReady(n *corev1.Node) bool {
 	})
 }
 
-// taintsOf returns the taints that keep pods away.
+// taintsOf returns the NoSchedule and NoExecute taints.
 func taintsOf(n *corev1.Node) []regions.Taint {
 	var out []regions.Taint
 	for _, t := range n.Spec.Taints {
@@ -197,8 +197,8 @@ func taintsOf(n *corev1.Node) []regions.Taint {
 	return out
 }
 
-// requested returns what the scheduler counts for a pod: its containers together or the largest init container, and the
-// overhead. Containers that start first and stay (sidecars) count as containers.
+// requested returns the requests that the scheduler counts: the larger of all containers together and the largest init container, plus
+// the overhead. Sidecars count as containers.
 func requested(p *corev1.Pod) (cpu, memory int64) {
 	add := func(into *int64, value int64) { *into += value }
 	var firstCPU, firstMemory int64
@@ -218,7 +218,7 @@ func requested(p *corev1.Pod) (cpu, memory int64) {
 	return max(cpu, firstCPU) + p.Spec.Overhead.Cpu().MilliValue(), max(memory, firstMemory) + p.Spec.Overhead.Memory().Value()
 }
 
-// amount returns a quantity in the unit of its resource.
+// amount returns millicores for CPU, and base units otherwise.
 func amount(name corev1.ResourceName, q quantity.Quantity) int64 {
 	if strings.HasSuffix(string(name), "cpu") {
 		return q.MilliValue()
@@ -230,7 +230,7 @@ func quotasOf(items []corev1.ResourceQuota) []regions.Quota {
 	var out []regions.Quota
 	for _, q := range items {
 		if q.Spec.ScopeSelector != nil || len(q.Spec.Scopes) > 0 {
-			continue // it may not be about our pods at all
+			continue // a scoped quota may not apply to the deployment's pods
 		}
 		for name, hard := range q.Spec.Hard {
 			out = append(out, regions.Quota{

@@ -22,7 +22,6 @@ func container(cpu, memory string, always bool) corev1.Container {
 	return c
 }
 
-// What the scheduler counts: containers and sidecars together, or the largest moment before.
 func TestRequested(t *testing.T) {
 	t.Parallel()
 	pod := func(initial []corev1.Container, containers ...corev1.Container) *corev1.Pod {

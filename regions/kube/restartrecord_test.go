@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Restarts that are not finished have a key of their own in the record, which goes once they are.
+// The key is deleted once the restart has finished.
 func TestRestartsInTheRecord(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{
@@ -30,7 +30,7 @@ func TestRestartsInTheRecord(t *testing.T) {
 	assert.DeepEqual(t, back, written)
 }
 
-// The whole deployment is a scope without a name, and on record all the same.
+// Its scope is empty, but it must still be recorded.
 func TestRestartOfAllInTheRecord(t *testing.T) {
 	t.Parallel()
 	data, err := encodeRecord(regions.Record{Restart: &regions.RestartRecord{}}, nil)

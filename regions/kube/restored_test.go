@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restored deletes an object and makes it again as a tool that restores a backup does: with the same content, and with
-// fields that all belong to the tool.
+// restored deletes an object and recreates it with the same content, with all fields owned by the restore tool.
 func restored(t *testing.T, c *Cluster, kind string, read runtime.Object) {
 	t.Helper()
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(read)
@@ -29,7 +28,6 @@ func restored(t *testing.T, c *Cluster, kind string, read runtime.Object) {
 	createdAs(t, c, stripped(at.object).Object, "velero-server")
 }
 
-// The Secret with the ways into other clusters is quorate's, whoever put it back: its credentials are renewed as before.
 func TestRestoredCredentials(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)

@@ -22,11 +22,10 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 )
 
-// kubeconfigEnv names a kubeconfig of sandbox clusters, against whose real API
-// servers the integration tests run. Each makes namespaces of its own and deletes them.
+// kubeconfigEnv names the kubeconfig of the sandbox clusters for the integration tests. Each test creates and deletes its own namespaces.
 const kubeconfigEnv = "QUORATE_TEST_KUBECONFIG"
 
-// rig is a kubeconfig that a test may bend before it is opened.
+// rig is a kubeconfig that a test can modify before opening it.
 type rig struct {
 	config  *clientcmdapi.Config
 	context string
@@ -72,7 +71,7 @@ func (r *rig) open(t *testing.T, opts Options) *Cluster {
 	return clusters["c1"]
 }
 
-// sandboxCluster returns a cluster that says of itself that nothing in it is real, and a fresh namespace in it.
+// sandboxCluster returns a cluster that is marked as a sandbox, and a new namespace in it.
 func sandboxCluster(t *testing.T) (*Cluster, string) {
 	t.Helper()
 	cluster := newRig(t).open(t, Options{Version: "test"})
@@ -101,7 +100,7 @@ func randomName() string {
 	return "quorate-test-" + hex.EncodeToString(suffix)
 }
 
-// link is a TCP forwarder that can be cut, as a lost network is.
+// link can be stopped or frozen to simulate network failures.
 type link struct {
 	target  string
 	address string
@@ -112,7 +111,7 @@ type link struct {
 	frozen   bool
 }
 
-// throughLink makes the rig's cluster reachable only through a link.
+// throughLink points the kubeconfig at a new proxy for its API server.
 func throughLink(t *testing.T, r *rig) *link {
 	t.Helper()
 	server, err := url.Parse(r.cluster().Server)
@@ -163,7 +162,7 @@ func (l *link) forward(from net.Conn) {
 	l.copy(from, to)
 }
 
-// copy forwards until an end closes; a frozen link takes the bytes and drops them.
+// copy copies until either side closes, and discards data while the proxy is frozen.
 func (l *link) copy(to, from net.Conn) {
 	buffer := make([]byte, 32<<10)
 	for {
@@ -185,7 +184,7 @@ func (l *link) copy(to, from net.Conn) {
 	}
 }
 
-// down closes everything: connections break, new ones are refused.
+// down closes all connections and refuses new ones.
 func (l *link) down() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -196,14 +195,14 @@ func (l *link) down() {
 	l.conns = nil
 }
 
-// freeze lets nothing through any more, and says nothing.
+// freeze discards all data without closing connections.
 func (l *link) freeze() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.frozen = true
 }
 
-// eventually waits for a condition, at most 30 s.
+// eventually waits up to 30 s for a condition.
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	deadline := time.After(30 * time.Second)
@@ -218,7 +217,7 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// database is a StatefulSet with one claim, as an overlay has it.
+// database returns a StatefulSet with one volumeClaimTemplate, as in an overlay.
 func database(namespace string, replicas int) map[string]any {
 	return map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet",
@@ -255,7 +254,7 @@ func podTemplate() map[string]any {
 	}
 }
 
-// setImage changes the image of a database() in place.
+// setImage changes the image of a test StatefulSet in place.
 func setImage(object map[string]any, image string) map[string]any {
 	template := object["spec"].(map[string]any)["template"].(map[string]any)
 	container := template["spec"].(map[string]any)["containers"].([]any)[0].(map[string]any)
@@ -267,7 +266,7 @@ func dbScope(namespace string) Scope {
 	return Scope{Deployment: "bank", Namespace: namespace, Region: "r1", Pools: []string{"db"}, Container: "db"}
 }
 
-// applyAs applies an object as some other tool does (kubectl apply --server-side).
+// applyAs applies an object as another tool would (kubectl apply --server-side).
 func applyAs(t *testing.T, c *Cluster, object map[string]any, manager string, force bool) {
 	t.Helper()
 	target, err := c.target(t.Context(), object, "")

@@ -13,16 +13,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// accessReviews asks the API server what these credentials may do.
+// accessReviews checks the permissions of the current credentials.
 type accessReviews struct{ *connection }
 
-// Lacking asks the cluster which of these rights the credentials of this context do not give, and returns them in the order
-// given. It makes one SelfSubjectRulesReview for each namespace among them and one SelfSubjectAccessReview for each right
-// that is in none, all at once. If an authorizer other than RBAC does not list all of its rules (status.incomplete), it
-// also makes one SelfSubjectAccessReview for each right that the rules do not show. Everybody who is authenticated may ask
-// (kubernetes.io, "Checking API access").
+// Lacking returns the permissions that the current credentials lack, in the given order. It concurrently sends one SelfSubjectRulesReview
+// per namespace and one SelfSubjectAccessReview per cluster-scoped permission. If the rules are incomplete because of a non-RBAC
+// authorizer, it also reviews each unmatched permission individually. Every authenticated user may send these (kubernetes.io, "Checking
+// API access").
 func (a accessReviews) Lacking(ctx context.Context, rights []regions.Right) ([]regions.Right, error) {
-	var doubtful []regions.Right // asked one by one
+	var doubtful []regions.Right
 	namespaced := map[string][]regions.Right{}
 	for _, r := range rights {
 		if r.Namespace == "" {
@@ -47,7 +46,6 @@ func (a accessReviews) Lacking(ctx context.Context, rights []regions.Right) ([]r
 	return slices.DeleteFunc(slices.Clone(rights), func(r regions.Right) bool { return !lacking[r] }), nil
 }
 
-// lackingIn compares the rights with the rules in a namespace.
 func (a accessReviews) lackingIn(
 	ctx context.Context, namespace string, wanted []regions.Right, lacking map[regions.Right]bool, mu *sync.Mutex,
 ) error {
@@ -77,7 +75,6 @@ func (a accessReviews) lackingIn(
 	return nil
 }
 
-// ask asks for one right.
 func (a accessReviews) ask(ctx context.Context, r regions.Right, lacking map[regions.Right]bool, mu *sync.Mutex) error {
 	resource, sub, _ := strings.Cut(r.Resource, "/")
 	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
@@ -98,7 +95,7 @@ func (a accessReviews) ask(ctx context.Context, r regions.Right, lacking map[reg
 	return nil
 }
 
-// gives tells whether a rule gives a right (k8s.io/component-helpers, auth/rbac/validation).
+// gives follows k8s.io/component-helpers, auth/rbac/validation.
 func gives(rule authorizationv1.ResourceRule, r regions.Right) bool {
 	has := func(list []string, value string) bool {
 		return slices.Contains(list, "*") || slices.Contains(list, value)

@@ -37,7 +37,7 @@ func TestRulesGiveRights(t *testing.T) {
 	}
 }
 
-// The API server itself says what a context may do: the administrator lacks nothing, and a user without any role lacks everything.
+// On a real API server, the administrator has every permission and a user without roles has none.
 func TestLacking(t *testing.T) {
 	t.Parallel()
 	admin, namespace := sandboxCluster(t)

@@ -17,7 +17,7 @@ func rollingUpdateField() []string { return []string{"spec", "updateStrategy", "
 
 func partitionField() []string { return append(rollingUpdateField(), "partition") }
 
-// withoutRollout returns what ManagerQuorate applies: of a StatefulSet that exists, neither replicas nor partition.
+// withoutRollout removes replicas and partition from a StatefulSet that already exists.
 func withoutRollout(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	if live == nil || !isStatefulSet(object) {
 		return object
@@ -32,15 +32,15 @@ func withoutRollout(object, live *unstructured.Unstructured) *unstructured.Unstr
 	return out
 }
 
-// withRolloutOf gives a dry run's result the replicas and partition of the live set. If only ManagerQuorate still owns
-// them, the dry run dropped them, which a real apply takes care not to do.
+// withRolloutOf copies the live replicas and partition into a dry run's result. The dry run drops them if ManagerQuorate is still their
+// only owner, which a real apply avoids.
 func withRolloutOf(after, live *unstructured.Unstructured) *unstructured.Unstructured {
 	if live == nil || !isStatefulSet(after) {
 		return after
 	}
 	out := after.DeepCopy()
 	if replicas, found, err := unstructured.NestedFieldCopy(live.Object, replicasField()...); err == nil && found {
-		_ = unstructured.SetNestedField(out.Object, replicas, replicasField()...) // spec is an object: the server returned it
+		_ = unstructured.SetNestedField(out.Object, replicas, replicasField()...) // spec is a map, because the server returned it
 	}
 	strategy, _, _ := unstructured.NestedString(out.Object, "spec", "updateStrategy", "type")
 	if strategy == string(appsv1.OnDeleteStatefulSetStrategyType) {
@@ -48,7 +48,7 @@ func withRolloutOf(after, live *unstructured.Unstructured) *unstructured.Unstruc
 	}
 	dropped := partitionField()
 	if _, kept, _ := unstructured.NestedFieldNoCopy(out.Object, rollingUpdateField()...); !kept {
-		dropped = rollingUpdateField() // the defaults beside the partition went with it
+		dropped = rollingUpdateField() // the defaults next to the partition were dropped too
 	}
 	if value, found, err := unstructured.NestedFieldCopy(live.Object, dropped...); err == nil && found {
 		_ = unstructured.SetNestedField(out.Object, value, dropped...) // as above
@@ -56,8 +56,7 @@ func withRolloutOf(after, live *unstructured.Unstructured) *unstructured.Unstruc
 	return out
 }
 
-// liveRollout returns the fields' values in a live StatefulSet; a partition that is missing is 0 (apps/v1
-// RollingUpdateStatefulSetStrategy).
+// liveRollout applies the apps/v1 defaults of 1 replica and partition 0.
 func liveRollout(live *unstructured.Unstructured) RolloutFields {
 	replicas, found, err := unstructured.NestedInt64(live.Object, replicasField()...)
 	if err != nil || !found {
@@ -67,14 +66,14 @@ func liveRollout(live *unstructured.Unstructured) RolloutFields {
 	return RolloutFields{Replicas: int(replicas), Partition: int(partition)}
 }
 
-// rolloutOwned tells whether ManagerRollout owns both fields.
+// rolloutOwned reports whether ManagerRollout owns both replicas and partition.
 func rolloutOwned(live *unstructured.Unstructured) bool {
 	managed := live.GetManagedFields()
 	return slices.Contains(owners(managed, replicasPath()), ManagerRollout) &&
 		slices.Contains(owners(managed, partitionPath()), ManagerRollout)
 }
 
-// heldBack tells whether no template change could replace a pod by itself.
+// heldBack reports whether a template change would restart no pods. That is also true for OnDelete.
 func heldBack(live *unstructured.Unstructured) bool {
 	strategy, _, _ := unstructured.NestedString(live.Object, "spec", "updateStrategy", "type")
 	rollout := liveRollout(live)

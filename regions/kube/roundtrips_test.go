@@ -20,15 +20,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// widget is an object of a kind that only discovery knows.
+// widget returns a Widget, a kind that requires discovery.
 func widget(namespace, name string) map[string]any {
 	return map[string]any{
 		"apiVersion": "example.com/v1", "kind": "Widget", "metadata": map[string]any{"name": name, "namespace": namespace},
 	}
 }
 
-// answering is an API server that has nothing but the objects asked for, and a discovery that knows Widgets.
-// It answers as kube-apiserver does; which requests are made, and which wait for others, is the client's doing.
+// answering responds like an almost empty kube-apiserver whose discovery includes Widgets.
 func answering(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	reply := func(code int, body any) {
@@ -77,12 +76,12 @@ func answering(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// distant answers each request one round trip after it was made. In a bubble of synctest time passes only
-// while everybody waits, so the time that something takes is its number of round trips, exactly.
+// distant delays each response by one round trip. Under synctest, the elapsed time therefore gives the exact number of sequential round
+// trips.
 type distant struct{ roundTrip time.Duration }
 
 func (d distant) RoundTrip(r *http.Request) (*http.Response, error) {
-	// The connection tells that the request is on its way, as those of net/http do.
+	// Report that the request was sent, as net/http does.
 	if trace := httptrace.ContextClientTrace(r.Context()); trace != nil && trace.WroteRequest != nil {
 		trace.WroteRequest(httptrace.WroteRequestInfo{})
 	}
@@ -92,7 +91,7 @@ func (d distant) RoundTrip(r *http.Request) (*http.Response, error) {
 	return recorder.Result(), nil
 }
 
-// lookAt asks what a plan asks of a cluster: what it has, what an apply would change and, if that is anything, for the rights to do it.
+// lookAt sends the requests of a plan: Observe, Compare and the permission check.
 func lookAt(t *testing.T, c *Cluster, objects []map[string]any) {
 	t.Helper()
 	scope := dbScope("n")
@@ -110,7 +109,7 @@ func lookAt(t *testing.T, c *Cluster, objects []map[string]any) {
 	}
 }
 
-// An overlay of a namespace, a set and so many ConfigMaps.
+// overlayOf returns a Namespace, a StatefulSet and n ConfigMaps.
 func overlayOf(n int) []map[string]any {
 	objects := []map[string]any{
 		{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": "n"}}, database("n", 3),
@@ -121,8 +120,7 @@ func overlayOf(n int) []map[string]any {
 	return objects
 }
 
-// A connection takes two round trips of its own (TCP, then TLS 1.3). Everything else in a plan takes six at most, over
-// however many clusters, since they are asked at once.
+// Connecting takes two round trips (TCP and TLS 1.3). The rest of a plan takes at most six, regardless of the number of clusters.
 func TestAPlanTakesFewRoundTrips(t *testing.T) {
 	const connecting = 2
 	conflict := configMap("n", "contested", map[string]any{"a": "ours"})
@@ -160,7 +158,7 @@ func TestAPlanTakesFewRoundTrips(t *testing.T) {
 	}
 }
 
-// relabelled is an API server in which somebody labels every object after it was first read.
+// relabelled simulates another client that labels an object after its first read.
 type relabelled struct{ requests atomic.Int32 }
 
 func (s *relabelled) RoundTrip(*http.Request) (*http.Response, error) {
@@ -175,7 +173,7 @@ func (s *relabelled) RoundTrip(*http.Request) (*http.Response, error) {
 	return recorder.Result(), err
 }
 
-// What others write between the read of an object and its dry run is no change that an apply would make.
+// A write between reading an object and its dry run must not appear in the diff.
 func TestCompareWhileOthersWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: &relabelled{}}, "c1", Options{}.withDefaults())
@@ -187,8 +185,7 @@ func TestCompareWhileOthersWrite(t *testing.T) {
 	}
 }
 
-// Requests that start at once must not each begin a connection of their own, whose handshakes are most of
-// the work of a plan over clusters that are near.
+// For nearby clusters, redundant handshakes would dominate the cost of a plan.
 func TestOneConnectionServesAll(t *testing.T) {
 	t.Parallel()
 	var connections atomic.Int32

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// formerRecord is the record as commit 9edf4ca knows it, with the fields of its types.
+// formerRecord is the state ConfigMap's content as of commit 9edf4ca.
 type formerRecord struct {
 	inventory []regions.ObjectRef
 	clusters  map[string]string
@@ -29,8 +29,7 @@ type formerRecord struct {
 	}
 }
 
-// formerUpdate changes a record's data as commit 9edf4ca does: it decodes the keys that it knows, edits them, and puts them back over
-// a copy of all keys, which then replaces the ConfigMap's data.
+// formerUpdate updates the data as commit 9edf4ca does: it rewrites the keys that it knows, and preserves the others.
 func formerUpdate(t *testing.T, stored map[string]string, edit func(*formerRecord)) map[string]string {
 	t.Helper()
 	var record formerRecord
@@ -53,10 +52,10 @@ func formerUpdate(t *testing.T, stored map[string]string, edit func(*formerRecor
 	return data
 }
 
-// A quorate of commit 9edf4ca may run beside this one: neither loses what the other has put on record.
+// Neither this version nor commit 9edf4ca loses what the other has recorded.
 func TestRunsBesideAFormerQuorate(t *testing.T) {
 	t.Parallel()
-	former := map[string]string{ // as that commit writes it
+	former := map[string]string{ // as written by that commit
 		"inventory.json": "[\n {\n  \"apiVersion\": \"v1\",\n  \"kind\": \"Service\",\n  \"namespace\": \"bank\",\n  \"name\": " +
 			"\"bank\"\n }\n]",
 		"clusters.json": "{\n \"use1\": \"uid\"\n}",
@@ -95,7 +94,7 @@ func TestRunsBesideAFormerQuorate(t *testing.T) {
 	assert.Assert(t, data["runs.json"] != "")
 }
 
-// If nobody can read the runs, the other facts of a deployment are still there, and writers that do not touch the runs leave them.
+// The other keys are still decoded, and writes preserve the corrupt key.
 func TestDamagedRunsHideNoFacts(t *testing.T) {
 	t.Parallel()
 	data := map[string]string{

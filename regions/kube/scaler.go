@@ -9,16 +9,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// scalerGroups are the API groups that show what adds nodes to a cluster: Karpenter's own, which EKS Auto Mode and the node
-// auto-provisioning of AKS have too, and that of GKE Autopilot.
+// scalerGroups pairs API groups with the node autoscaler that they indicate. EKS Auto Mode and AKS node auto-provisioning also serve
+// Karpenter's.
 func scalerGroups() [][2]string {
 	return [][2]string{{"karpenter.sh", "Karpenter"}, {"auto.gke.io", "GKE Autopilot"}}
 }
 
-// scalerStatus is the ConfigMap in kube-system where the Cluster Autoscaler reports its status, also on GKE and AKS.
+// scalerStatus is in kube-system, including on GKE and AKS.
 const scalerStatus = "cluster-autoscaler-status"
 
-// scaler returns what adds nodes to the cluster when pods need them; empty if nothing shows that, or if it may not be looked at.
+// scaler returns the name of the cluster's node autoscaler, or "" if none is visible.
 func (s inspector) scaler(ctx context.Context) (string, error) {
 	var groups metav1.APIGroupList
 	var runs bool
@@ -48,14 +48,14 @@ func (s inspector) scaler(ctx context.Context) (string, error) {
 	return "", err
 }
 
-// scales tells whether the status of the Cluster Autoscaler names a group of nodes that it may add to: on GKE it runs even
-// without one. Up to version 1.29 the status is text, since then YAML.
+// scales reports whether the Cluster Autoscaler's status lists a node group; on GKE it runs even without one. The status is plain text up
+// to version 1.29, and YAML after that.
 func scales(status string) bool {
 	_, groups, _ := strings.Cut(strings.ToLower(status), "nodegroups:")
 	return strings.Contains(groups, "name:")
 }
 
-// ifAllowed reads something that may be missing, or that we may not read.
+// ifAllowed ignores NotFound and Forbidden.
 func (s inspector) ifAllowed(ctx context.Context, attempt string, read func(context.Context) error) error {
 	err := s.read(ctx, attempt, read)
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {

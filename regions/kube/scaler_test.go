@@ -2,7 +2,7 @@ package kube
 
 import "testing"
 
-// The Cluster Autoscaler reports its groups of nodes as text up to 1.29, and as YAML since.
+// The Cluster Autoscaler's status is plain text up to version 1.29, and YAML after that.
 func TestScales(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// masker replaces each value of a Secret by a digest. Its key is drawn anew in every process, so that equal values compare
-// equal within a run, and a digest that leaks cannot be searched for its value.
+// masker replaces Secret values with an HMAC. The key is random per process, so equal values compare equal within a run, but a leaked
+// digest cannot be brute-forced.
 type masker struct{ key []byte }
 
 func newMasker(random io.Reader) (masker, error) {
@@ -27,7 +27,7 @@ func newMasker(random io.Reader) (masker, error) {
 	return masker{key: key}, nil
 }
 
-// digest is "sha256:" and twelve hexadecimal digits.
+// digest returns "sha256:" and twelve hexadecimal digits.
 func (m masker) digest(secret []byte) string {
 	const bytesShown = 6
 	mac := hmac.New(sha256.New, m.key)
@@ -35,8 +35,7 @@ func (m masker) digest(secret []byte) string {
 	return "sha256:" + hex.EncodeToString(mac.Sum(nil)[:bytesShown])
 }
 
-// masked returns the object with a Secret's values replaced. stringData becomes data, as the API server would make it, so
-// that the two can be compared.
+// masked returns other kinds unchanged. Like the API server, it merges stringData into data, so that both forms compare equal.
 func (m masker) masked(object *unstructured.Unstructured) map[string]any {
 	if !isSecret(object) {
 		return object.Object
@@ -55,7 +54,7 @@ func (m masker) masked(object *unstructured.Unstructured) map[string]any {
 	}
 	annotations := out.GetAnnotations()
 	if last, ok := annotations[corev1.LastAppliedConfigAnnotation]; ok {
-		annotations[corev1.LastAppliedConfigAnnotation] = m.digest([]byte(last)) // kubectl keeps the values there
+		annotations[corev1.LastAppliedConfigAnnotation] = m.digest([]byte(last)) // kubectl stores the values here too
 		out.SetAnnotations(annotations)
 	}
 	return out.Object
@@ -70,7 +69,6 @@ func values(object *unstructured.Unstructured, field string) map[string]any {
 	return data
 }
 
-// decoded returns a value of data as bytes; one that is not base64 is taken as it is.
 func decoded(v any) []byte {
 	text := fmt.Sprint(v)
 	if raw, err := base64.StdEncoding.DecodeString(text); err == nil {
@@ -79,7 +77,7 @@ func decoded(v any) []byte {
 	return []byte(text)
 }
 
-// redacted is an error about a Secret with the Secret's values taken out of its text.
+// redacted is an error whose message has a Secret's values removed.
 type redacted struct {
 	text string
 	err  error
@@ -88,8 +86,7 @@ type redacted struct {
 func (e *redacted) Error() string { return e.text }
 func (e *redacted) Unwrap() error { return e.err }
 
-// redact takes a Secret's values out of an API server's answer: it may quote
-// values that it could not make sense of.
+// redact removes a Secret's values from an API error, which may quote invalid ones.
 func redact(object *unstructured.Unstructured, err error) error {
 	if err == nil || !isSecret(object) {
 		return err
@@ -111,7 +108,7 @@ func redact(object *unstructured.Unstructured, err error) error {
 	return &redacted{text: text, err: err}
 }
 
-// leaves returns all scalars in a value, as text: a malformed value may be nested.
+// leaves returns all scalars in v as text, because a malformed Secret value may be nested.
 func leaves(v any) []string {
 	var found []string
 	switch v := v.(type) {

@@ -7,7 +7,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// longValue is up to how many bytes a refused value is worth reading.
 const longValue = 80
 
 // shortenedError is an error whose text omits long values.
@@ -25,8 +24,8 @@ func withoutLongValues(err error) error {
 	return err
 }
 
-// withoutValues drops from the API server's sentence the long values that it quotes, such as a
-// whole pod template before "field is immutable" (apimachinery, field.Error: <path>: <kind>: <value>: <detail>).
+// withoutValues replaces long quoted values in an API server message, such as a pod template before "field is immutable" (apimachinery,
+// field.Error: <path>: <kind>: <value>: <detail>).
 func withoutValues(sentence string) string {
 	const marker = " value: "
 	var out strings.Builder

@@ -14,27 +14,27 @@ import (
 )
 
 const (
-	// managerNameServer owns only what the name server knows, in the Secret of its credentials. A run and a renewal, which
-	// apply the credentials as ManagerQuorate, do not take that away, and it does not take away the credentials.
+	// managerNameServer is the field manager of the DNS server's state in the credentials Secret. Credentials are applied as
+	// ManagerQuorate, so neither apply removes the other's keys.
 	managerNameServer = "quorate-dns"
-	// maxSharedState is half of what a Secret may contain; the rest is for the credentials.
+	// maxSharedState is half of a Secret's size limit. The rest is for the credentials.
 	maxSharedState = 512 << 10
 )
 
-// SharedState keeps what the name server of one cluster knows where a new pod of it has it at hand: in the Secret of its
-// credentials, which is mounted into all of its pods, and which they may read and patch.
+// SharedState persists the state of a cluster's DNS server for new pods. It is stored in the credentials Secret, which all DNS server
+// pods mount and can patch.
 type SharedState struct {
 	own   *Cluster
 	file  string
 	scope Scope
 }
 
-// NewSharedState needs the own cluster, and the directory where the Secret is mounted.
+// NewSharedState returns the state of the local cluster, whose Secret is mounted at dir.
 func NewSharedState(own *Cluster, dir, deployment, namespace string) *SharedState {
 	return &SharedState{own, filepath.Join(dir, regions.CredentialsState), Scope{Deployment: deployment, Namespace: namespace}}
 }
 
-// Load reads the state as it was mounted: a pod that starts needs no API server for it.
+// Load reads the mounted state, so that a starting pod does not depend on the API server.
 func (s *SharedState) Load(context.Context) ([]byte, error) {
 	data, err := os.ReadFile(s.file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,8 +43,8 @@ func (s *SharedState) Load(context.Context) ([]byte, error) {
 	return data, err
 }
 
-// Update gives edit what the Secret contains now, and writes what edit returns; nil changes nothing. Without a Secret there
-// are no ways into other clusters either, and nothing to keep.
+// Update passes the current state to edit and writes the result, unless that is nil. It does nothing if the Secret does not exist,
+// because no other cluster can be watched then.
 func (s *SharedState) Update(ctx context.Context, edit func([]byte) ([]byte, error)) (err error) {
 	for range storeAttempts {
 		if err = s.update(ctx, edit); !errors.Is(err, ErrChanged) {
@@ -69,13 +69,13 @@ func (s *SharedState) update(ctx context.Context, edit func([]byte) ([]byte, err
 	}
 	err = fmt.Errorf("cluster %s: the shared DNS state (%d bytes) exceeds the limit of %d bytes for Secret/%s/%s", s.own.name,
 		len(data), maxSharedState, s.scope.Namespace, secret.Name)
-	if len(present) > 0 { // it would grow old there, and still be used for answers
+	if len(present) > 0 { // clear the old state, which would otherwise be served while stale
 		err = errors.Join(err, s.put(ctx, secret.ResourceVersion, []byte{}))
 	}
 	return err
 }
 
-// put writes the one key, unless the Secret has changed since (ErrChanged).
+// put returns ErrChanged if the Secret is no longer at version.
 func (s *SharedState) put(ctx context.Context, version string, data []byte) error {
 	t, err := s.own.target(ctx, map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "data": map[string]any{regions.CredentialsState: data}, "metadata": map[string]any{

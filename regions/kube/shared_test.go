@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// shares returns an edit that writes a text, and notes what was there.
+// shares returns an edit function that writes text and saves the state that it replaces.
 func shares(text string, present *string) func([]byte) ([]byte, error) {
 	return func(data []byte) ([]byte, error) {
 		*present = string(data)
@@ -20,7 +20,7 @@ func shares(text string, present *string) func([]byte) ([]byte, error) {
 	}
 }
 
-// TestSharedState: it is written on what was read. If it grows too large it is taken away, and the credentials stay whole.
+// Updates are conditional. An oversized state is cleared, and the credentials stay intact.
 func TestSharedState(t *testing.T) {
 	t.Parallel()
 	r := newRenewing(t)
@@ -62,7 +62,7 @@ func TestSharedState(t *testing.T) {
 	}
 }
 
-// TestSharedStateIsNoWay: no cluster is connected anew because of something that appears beside the credentials and changes all the time.
+// The state file is mounted next to the credentials and changes frequently.
 func TestSharedStateIsNoWay(t *testing.T) {
 	t.Parallel()
 	r := newRenewing(t)
@@ -87,8 +87,7 @@ func TestSharedStateIsNoWay(t *testing.T) {
 	}
 }
 
-// TestSharedStateBesideCredentials, on a real API server: neither takes away what the other wrote, and no credential is due
-// because of it.
+// On a real API server, neither apply removes the other's keys or makes a credential due for renewal.
 func TestSharedStateBesideCredentials(t *testing.T) {
 	c, namespace := sandboxCluster(t)
 	nameServerIn(t, c, namespace)

@@ -12,21 +12,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ourManagers are the names under which quorate applies fields.
 func ourManagers() []string {
 	return []string{ManagerQuorate, ManagerRollout, managerLock, managerNameServer}
 }
 
-// isOurs recognises the entries by which quorate owns what it applies.
 func isOurs(e metav1.ManagedFieldsEntry) bool {
 	return e.Operation == metav1.ManagedFieldsOperationApply && slices.Contains(ourManagers(), e.Manager)
 }
 
-// comesBack recognises the managers of Argo CD and Flux, which apply their files again and again, from the client's side or
-// the server's: what they own will be put back, so a plan must see it.
+// comesBack recognises Argo CD and Flux. They reapply their manifests continuously, so a plan must report their ownership instead of
+// removing it.
 func comesBack(manager string) bool { return regions.ToolOf(manager) != "" }
 
-// appliedBy returns the one of these tools that has marked an object, or manages fields of it; empty: none.
+// appliedBy returns the GitOps tool that has labelled, annotated or applied an object, or "".
 func appliedBy(object metav1.Object) string {
 	tool := regions.MarkedBy(object.GetLabels(), object.GetAnnotations())
 	for _, entry := range object.GetManagedFields() {
@@ -35,21 +33,19 @@ func appliedBy(object metav1.Object) string {
 	return tool
 }
 
-// givesUp tells whether an entry gives up the fields that have quorate's values, so that they are quorate's alone. It does
-// if somebody wrote once: a person (kubectl apply, edit, replace, set), Helm, or a tool that restored a backup. Those who
-// apply from the server's side under a name of their own mean to stay owners. What was written through a subresource
-// (status, scale) is not applied by quorate.
+// givesUp reports whether quorate may take sole ownership of fields that it shares with an entry. That holds for kubectl, Helm and backup
+// restore tools. It does not hold for GitOps tools, server-side applies under a custom manager name, or subresources (status, scale).
 func givesUp(e metav1.ManagedFieldsEntry) bool {
 	switch {
 	case e.Subresource != "" || isOurs(e) || comesBack(e.Manager):
 		return false
 	case e.Operation == metav1.ManagedFieldsOperationApply:
-		return e.Manager == "kubectl" || e.Manager == "helm" // the names that both use if nobody chose one
+		return e.Manager == "kubectl" || e.Manager == "helm" // their default manager names
 	}
 	return true
 }
 
-// ownFields returns the fields of an object that quorate owns through these of its managers.
+// ownFields returns the fields that quorate applied through the given managers.
 func ownFields(managed []metav1.ManagedFieldsEntry, managers ...string) *fieldpath.Set {
 	own := fieldpath.NewSet()
 	for _, entry := range managed {
@@ -60,10 +56,9 @@ func ownFields(managed []metav1.ManagedFieldsEntry, managers ...string) *fieldpa
 	return own
 }
 
-// sharedWith returns the managers that own some of the overlay's fields as well and are to give them up, sorted. A field
-// with two owners has the value that both wrote: when one of them writes another value, the API server takes it from
-// everybody else (KEP-555). Replicas and partition do not count, since a run sets them whoever owns them. A StatefulSet
-// that was released is left to others.
+// sharedWith returns the sorted one-time writers that co-own fields of the overlay. Co-owners agree on the value, because writing a
+// different one removes all other owners (KEP-555). Replicas and partition are ignored, because a run forces them. So are Namespaces and
+// released StatefulSets.
 func sharedWith(object *unstructured.Unstructured) []string {
 	if object == nil || isNamespace(object) || isReleased(object) {
 		return nil
@@ -79,15 +74,14 @@ func sharedWith(object *unstructured.Unstructured) []string {
 	return slices.Compact(out)
 }
 
-// isReleased recognises a StatefulSet of which quorate keeps the number of replicas but has given up the partition, see Release.
+// isReleased reports whether ManagerRollout owns a StatefulSet's replicas but not its partition; see ReleasePartition.
 func isReleased(object *unstructured.Unstructured) bool {
 	managed := object.GetManagedFields()
 	return isStatefulSet(object) && slices.Contains(owners(managed, replicasPath()), ManagerRollout) &&
 		!slices.Contains(owners(managed, partitionPath()), ManagerRollout)
 }
 
-// sharedAt tells whether quorate owns a field together with a manager that is to give it up: that manager has set no other
-// value than quorate has.
+// sharedAt reports whether quorate owns a field, and manager owns it only as a one-time writer.
 func sharedAt(managed []metav1.ManagedFieldsEntry, manager string, path fieldpath.Path) bool {
 	if !ownFields(managed, ManagerQuorate).Has(path) {
 		return false
@@ -98,9 +92,8 @@ func sharedAt(managed []metav1.ManagedFieldsEntry, manager string, path fieldpat
 	})
 }
 
-// unshared returns the managed fields of an object after the chosen entries have given up what quorate owns, and the fields
-// that are defaults, since nobody asked for those. Entries that own nothing any more are gone. It returns false if none of
-// them shares a field with quorate.
+// unshared removes quorate's fields and defaulted fields from the chosen entries, and drops entries that become empty. It returns false
+// if no chosen entry shares a field with quorate.
 func unshared(
 	managed []metav1.ManagedFieldsEntry, chosen func(metav1.ManagedFieldsEntry) bool, isDefault func(fieldpath.Path) bool,
 ) ([]metav1.ManagedFieldsEntry, bool) {
@@ -127,7 +120,7 @@ func unshared(
 	return out, found
 }
 
-// without returns a set that lacks some of its leaves, and everything that contained nothing but them.
+// without removes the excluded leaves from a set, along with parents that have no other children.
 func without(set *fieldpath.Set, lacks func(fieldpath.Path) bool) *fieldpath.Set {
 	left := fieldpath.NewSet()
 	set.Leaves().Iterate(func(path fieldpath.Path) {

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// coOwned is a ConfigMap of which quorate applies key a. The other manager applies that too, beside key b and the annotation note.
+// coOwned returns a ConfigMap in which quorate owns key a. The other manager owns keys a and b, and an annotation.
 func coOwned(manager string, operation metav1.ManagedFieldsOperationType, subresource string) *unstructured.Unstructured {
 	entry := func(manager string, operation metav1.ManagedFieldsOperationType, subresource, fields string) metav1.ManagedFieldsEntry {
 		raw := &metav1.FieldsV1{}
@@ -31,7 +31,7 @@ func coOwned(manager string, operation metav1.ManagedFieldsOperationType, subres
 	return object
 }
 
-// A manager that wrote once gives up what quorate applies, and nothing else. One that applies again and again, or meant to own it, stays.
+// A one-time writer loses only the fields that quorate applies. Continuous and deliberate owners lose nothing.
 func TestWhoGivesUp(t *testing.T) {
 	t.Parallel()
 	apply, update := metav1.ManagedFieldsOperationApply, metav1.ManagedFieldsOperationUpdate
@@ -77,7 +77,7 @@ func TestWhoGivesUp(t *testing.T) {
 	}
 }
 
-// Fields that nobody asked for go with the rest, and an entry that is left with nothing is gone.
+// An entry that becomes empty is removed.
 func TestDefaultsGoToo(t *testing.T) {
 	t.Parallel()
 	managed := coOwned("velero-server", metav1.ManagedFieldsOperationUpdate, "").GetManagedFields()
@@ -93,7 +93,6 @@ func TestDefaultsGoToo(t *testing.T) {
 	}
 }
 
-// A field that the other manager has, and quorate does not own, is in conflict.
 func TestNotSharedWithoutUs(t *testing.T) {
 	t.Parallel()
 	managed := coOwned("kubectl-client-side-apply", metav1.ManagedFieldsOperationUpdate, "").GetManagedFields()
@@ -102,7 +101,6 @@ func TestNotSharedWithoutUs(t *testing.T) {
 	}
 }
 
-// wholeSet is a StatefulSet with what Kubernetes fills in.
 func wholeSet(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 	whole := decode(t, liveSet)
@@ -110,14 +108,14 @@ func wholeSet(t *testing.T) *unstructured.Unstructured {
 	return whole
 }
 
-// appliedSet is what quorate applies of it.
+// appliedSet returns the fields that quorate applies of liveStatefulSetJSON.
 func appliedSet(t *testing.T, image, resources string) *unstructured.Unstructured {
 	t.Helper()
 	return decode(t, fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name":"db","namespace":"n"},"spec":{"serviceName":"db","selector":{"matchLabels":{"app":"db"}},
  "template":{"metadata":{"labels":{"app":"db"}},"spec":{"nodeSelector":{"disk":"fast"},"containers":[{"name":"db","image":%q,"resources":%s,"env":[{"name":"OURS","value":"1"}]}]}}}}`, image, resources))
 }
 
-// Whoever made the set whole, the takeover leaves nothing in the way of the next version, not even what Kubernetes had filled in.
+// The next version has no conflicts, even on fields that were defaulted.
 func TestNothingInTheWayOfTheNextVersion(t *testing.T) {
 	t.Parallel()
 	const before, after = `{"requests":{"cpu":"1","memory":"1Gi"}}`, `{"requests":{"cpu":"2","memory":"1Gi"},"limits":{"cpu":"2"}}`
@@ -131,7 +129,7 @@ func TestNothingInTheWayOfTheNextVersion(t *testing.T) {
 	if shared := sharedWith(set.seen()); !slices.Equal(shared, []string{"velero-server"}) {
 		t.Fatalf("shared with %v", shared)
 	}
-	fresh := wholeSet(t) // without THEIRS, which somebody asked for
+	fresh := wholeSet(t) // without THEIRS, which is not a default
 	containers := fresh.Object["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)["containers"].([]any)
 	containers[0].(map[string]any)["env"] = []any{map[string]any{"name": "OURS", "value": "1"}}
 	left, _ := unshared(set.seen().GetManagedFields(), givesUp, func(path fieldpath.Path) bool {
@@ -148,7 +146,7 @@ func TestNothingInTheWayOfTheNextVersion(t *testing.T) {
 	}
 }
 
-// A value that quorate owns too is no conflict with somebody who wrote it once; another value is.
+// A field co-owned with a one-time writer is not a value conflict, but a field that it changed is.
 func TestConflictsOverValues(t *testing.T) {
 	t.Parallel()
 	const resources = `{"requests":{"cpu":"1"}}`
@@ -192,7 +190,7 @@ func TestConflictsOverValues(t *testing.T) {
 	}
 }
 
-// Even if only reading is allowed, a plan sees from whom objects are to be taken over.
+// A read-only plan also reports the managers that a takeover would remove.
 func TestSharedByReadingAlone(t *testing.T) {
 	t.Parallel()
 	applied := appliedSet(t, "db:v1", `{"requests":{"cpu":"1","memory":"1Gi"}}`)

@@ -7,24 +7,22 @@ import (
 	"sync"
 )
 
-// singleDial lets the first request to a cluster go alone until it is on its way. If many began at once, net/http would
-// start a connection for each before it knows that one can carry them all (HTTP/2), and the handshakes of the others would
-// be for nothing. Once a request was sent there is a connection, and the others follow on it before there is an answer. If
-// no connection is made, the requests that waited share the reason: a dead cluster is asked once, and its timeout is waited
-// out once.
+// singleDial holds back concurrent requests to a cluster until the first one has been sent. Otherwise net/http would dial once per
+// request before it learns that one HTTP/2 connection can carry them all. If the first request fails to connect, the waiting requests
+// share its error, so an unreachable cluster costs only one timeout.
 type singleDial struct {
 	mu        sync.Mutex
 	connected bool
-	first     *firstRequest // the request that goes alone now, if any
+	first     *firstRequest // the request that is connecting, if any
 }
 
-// firstRequest is one request that went alone; err is set before done is closed.
+// firstRequest is the request that establishes the connection. err is set before done is closed.
 type firstRequest struct {
 	done chan struct{}
 	err  error
 }
 
-// do makes a request when it may be made. explain gives the request's error its type.
+// do calls do once the request may be sent, and passes its error through classify.
 func (g *singleDial) do(ctx context.Context, do func(context.Context) error, explain func(error) error) error {
 	for {
 		own, other := g.begin()
@@ -45,7 +43,7 @@ func (g *singleDial) do(ctx context.Context, do func(context.Context) error, exp
 	}
 }
 
-// begin returns a request of the caller's own, or the one to wait for; neither if there is a connection.
+// begin returns a new first request for the caller, or the one to wait for. Both are nil once connected.
 func (g *singleDial) begin() (own, other *firstRequest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -59,7 +57,6 @@ func (g *singleDial) begin() (own, other *firstRequest) {
 	return g.first, nil
 }
 
-// untilSent lets the others follow as soon as the first request was sent.
 func (g *singleDial) untilSent(ctx context.Context, own *firstRequest) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(sent httptrace.WroteRequestInfo) {
 		g.mu.Lock()
@@ -71,13 +68,12 @@ func (g *singleDial) untilSent(ctx context.Context, own *firstRequest) context.C
 	}})
 }
 
-// end releases everybody who waits for the first request.
 func (g *singleDial) end(own *firstRequest) {
 	g.first = nil
 	close(own.done)
 }
 
-// finish lets the others follow if there was an answer of any kind, unless they already may.
+// finish releases the waiting requests, unless that has already happened, and shares connection and authentication errors with them.
 func (g *singleDial) finish(own *firstRequest, err error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -92,7 +88,7 @@ func (g *singleDial) finish(own *firstRequest, err error) error {
 	case errors.As(err, &lost) || errors.As(err, &refused):
 		own.err = err
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
-		// The caller gave up: that says nothing about the cluster, and the next request goes alone.
+		// The caller's context expired, which says nothing about the cluster. The next request becomes the first.
 	default:
 		g.connected = true
 	}

@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// transport is a way to an API server, as a function.
 type transport func(*http.Request) (*http.Response, error)
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
@@ -28,7 +27,6 @@ func clusterThrough(t *testing.T, way transport) *Cluster {
 	return c
 }
 
-// A cluster that swallows everything costs one timeout, not one after another.
 func TestADeadClusterIsWaitedForOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int32
@@ -53,7 +51,6 @@ func TestADeadClusterIsWaitedForOnce(t *testing.T) {
 	})
 }
 
-// Once the network is back, so is the cluster.
 func TestADeadClusterMayComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var up atomic.Bool
@@ -73,7 +70,7 @@ func TestADeadClusterMayComeBack(t *testing.T) {
 	})
 }
 
-// The first request may be given up: the cluster is not to blame, and another request goes first.
+// The cluster is not reported as unreachable, and a waiting request connects instead.
 func TestGivingUpBlamesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clusterThrough(t, func(r *http.Request) (*http.Response, error) {

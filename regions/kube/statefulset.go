@@ -12,25 +12,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// RolloutFields are the two fields with which a run steps a StatefulSet.
+// RolloutFields are the two StatefulSet fields that a run changes to control a rollout.
 type RolloutFields struct {
 	Replicas  int // spec.replicas
 	Partition int // spec.updateStrategy.rollingUpdate.partition: ordinals below it keep their revision
 }
 
-// statefulSets writes StatefulSets, each with two field managers (see the package's documentation).
+// statefulSets writes StatefulSets with two field managers; see the package documentation.
 type statefulSets struct{ writer }
 
-// InstallStatefulSet creates a StatefulSet without moving a single pod, and leaves its replicas and partition in the hands
-// of ManagerRollout:
+// InstallStatefulSet creates a StatefulSet without starting or restarting a pod, and makes ManagerRollout the owner of its replicas and
+// partition. In order, it:
 //
-//  1. create it as ManagerQuorate with room for the pods that no StatefulSet owns (room), all held: 0 replicas where there are none
-//     (a set for which nobody names replicas gets one pod at once, and ManagerRollout cannot create one: it applies no template);
-//  2. take its replicas and the partition over as ManagerRollout;
-//  3. apply it again as ManagerQuorate without both.
+//   - creates the StatefulSet as ManagerQuorate with 0 replicas, or with enough replicas and a pinned partition to adopt orphaned pods
+//     (omitted replicas would default to 1, and ManagerRollout applies no template, so it cannot create the object);
+//   - takes ownership of replicas and partition as ManagerRollout;
+//   - applies the StatefulSet again as ManagerQuorate without those fields.
 //
-// It may be cut off anywhere and repeated. An existing set keeps its replicas, and a partition that holds its pods. If it
-// is being deleted, that is an error.
+// It can be interrupted at any point and repeated. An existing StatefulSet keeps its replicas and gets a pinned partition. A terminating
+// one is an error.
 func (s statefulSets) InstallStatefulSet(ctx context.Context, object map[string]any, partition int) error {
 	t, err := s.statefulSet(ctx, object)
 	if err != nil {
@@ -66,8 +66,8 @@ func (s statefulSets) statefulSet(ctx context.Context, object map[string]any) (t
 	return t, err
 }
 
-// create is step 1 of InstallStatefulSet. As soon as the controller sees the set, it ends pods for which the set has no
-// room, and replaces those that are not held: so both fields are in the one write that creates the set.
+// create sets replicas and partition in the creating write. Otherwise the controller would immediately delete or restart the orphaned
+// pods that it adopts.
 func (s statefulSets) create(ctx context.Context, t target, partition int) error {
 	room, err := s.room(ctx, t)
 	if err != nil {
@@ -86,8 +86,7 @@ func (s statefulSets) create(ctx context.Context, t target, partition int) error
 	return err
 }
 
-// room returns how many replicas a new StatefulSet needs for the pods that would be its own and that nobody owns: one more
-// than the highest ordinal.
+// room returns the highest ordinal of the StatefulSet's orphaned pods plus one, or 0 if there are none.
 func (s statefulSets) room(ctx context.Context, t target) (int, error) {
 	var pods *corev1.PodList
 	err := s.read(ctx, "list pods in namespace "+t.ref.Namespace, func(ctx context.Context) (err error) {
@@ -107,8 +106,7 @@ func (s statefulSets) room(ctx context.Context, t target) (int, error) {
 	return room, nil
 }
 
-// splitManagers gives replicas and partition to ManagerRollout if it lacks them, at the live replicas and at a partition
-// that holds every pod there is.
+// splitManagers makes ManagerRollout the owner of replicas and partition, keeping the live replicas and pinning the partition.
 func (s statefulSets) splitManagers(ctx context.Context, ref regions.ObjectRef, live *unstructured.Unstructured, partition int) error {
 	switch {
 	case live == nil:
@@ -122,11 +120,11 @@ func (s statefulSets) splitManagers(ctx context.Context, ref regions.ObjectRef, 
 	return err
 }
 
-// ApplyStatefulSet applies an existing StatefulSet as ManagerQuorate without its replicas and partition. Conflicts that are
-// only about ownership are forced. Others are a Conflict, unless force names their manager: then its value is overwritten.
-// It refuses to change a set in which ManagerRollout does not own both fields (an apply without them would fall back to one
-// pod) or whose partition would let the controller replace pods unasked, and checks both against exactly the state that it
-// writes over.
+// ApplyStatefulSet applies an existing StatefulSet as ManagerQuorate, without replicas and partition. It forces ownership-only conflicts.
+// A value conflict is a Conflict, unless force names its manager.
+//
+// It fails if ManagerRollout does not own both fields, because replicas would default to 1, or if the partition is not pinned, because
+// pods would restart. Both checks use the exact version that is overwritten.
 func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]any, force ...string) (Applied, error) {
 	t, err := s.statefulSet(ctx, object)
 	if err != nil {
@@ -150,12 +148,12 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 	return applied, err
 }
 
-// SetRollout applies replicas and partition as ManagerRollout, takes both from everybody else who owns them, and returns
-// the new resourceVersion. A non-empty resourceVersion is a precondition: the error is ErrChanged if the set has changed
-// since. (It also is if a request was repeated because the first answer was lost; observing again shows the write.)
+// SetRollout force-applies replicas and partition as ManagerRollout, and returns the new resourceVersion. A non-empty resourceVersion is
+// a precondition, and its failure is ErrChanged. A retry after a lost response also returns ErrChanged, and a new read then shows the
+// write.
 //
-// updateStrategy.type is applied along with the partition: an OnDelete set refuses rollingUpdate without it. Owning it does
-// no harm to an overlay that says RollingUpdate or nothing; one that says OnDelete conflicts, as it should.
+// It also applies updateStrategy.type, because an OnDelete StatefulSet rejects rollingUpdate. That only conflicts with an overlay that
+// specifies OnDelete, which is intended.
 func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string, error) {
 	if want.Replicas < 0 || want.Partition < 0 {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: replicas (%d) and the rolling-update partition (%d) must "+
@@ -178,7 +176,7 @@ func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, wa
 		return "", err
 	}
 	after, err := s.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerRollout, Force: true})
-	if apierrors.IsInvalid(err) { // two fields make no StatefulSet: an absent one is refused as invalid
+	if apierrors.IsInvalid(err) { // applying this partial object to a missing StatefulSet fails validation
 		if live, getErr := s.get(ctx, t); getErr == nil && live == nil {
 			return "", fmt.Errorf("%s no longer exists in cluster %s. Run `quorate apply` to recreate it", t.ref, s.name)
 		}

@@ -38,7 +38,7 @@ func wantSplit(t *testing.T, set regions.StatefulSetState, replicas, partition i
 
 func TestInstallSplitsTheManagers(t *testing.T) {
 	t.Parallel()
-	// Each case is an installation that was cut off at another point.
+	// Each case is an installation that was interrupted at a different point.
 	cases := map[string]func(*testing.T, *Cluster, target){
 		"from nothing": func(*testing.T, *Cluster, target) {},
 		"interrupted after creation": func(t *testing.T, c *Cluster, at target) {
@@ -65,7 +65,7 @@ func TestInstallSplitsTheManagers(t *testing.T) {
 				t.Fatal(err)
 			}
 			before(t, c, at)
-			for range 2 { // repeating changes nothing
+			for range 2 { // installing is idempotent
 				if err := c.InstallStatefulSet(t.Context(), object, 3); err != nil {
 					t.Fatal(err)
 				}
@@ -77,7 +77,7 @@ func TestInstallSplitsTheManagers(t *testing.T) {
 	}
 }
 
-// wantNoPodEver looks for claims too: they outlive a pod that was there for a moment.
+// wantNoPodEver also checks for PVCs, which would outlive a short-lived pod.
 func wantNoPodEver(t *testing.T, c *Cluster, namespace string) {
 	t.Helper()
 	eventually(t, "the controller has seen the set", func() bool {
@@ -112,7 +112,7 @@ func wantUnchanged(t *testing.T, c *Cluster, namespace string, object map[string
 	}
 }
 
-// A run was cut off after it had made a set around a pod. Nothing differs, although one manager alone owns the partition.
+// A run was interrupted after creating a StatefulSet to adopt a pod. There is no diff, although only ManagerQuorate owns the partition.
 func TestCompareASetThatWasJustCreated(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -190,7 +190,7 @@ func TestApplyStatefulSetConflicts(t *testing.T) {
 	if !slices.Equal(conflict.Fields, want) {
 		t.Errorf("conflicts %v, want %v", conflict.Fields, want)
 	}
-	// What is left is a matter of ownership, and is taken.
+	// The remaining conflicts are only about ownership, and are forced.
 	if _, err := c.ApplyStatefulSet(t.Context(), setImage(database(namespace, 0), "example.com/db:theirs")); err != nil {
 		t.Error(err)
 	}
@@ -232,7 +232,7 @@ func TestSetRolloutPrecondition(t *testing.T) {
 	}
 }
 
-// This is what SetRollout's comment says about owning updateStrategy.type.
+// This verifies the documentation of SetRollout.
 func TestOwningTheStrategyType(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -252,7 +252,7 @@ func TestOwningTheStrategyType(t *testing.T) {
 	if !slices.Equal(undated(t, s.Conflicts), want) {
 		t.Errorf("an overlay that says OnDelete: conflicts %v, want %v", s.Conflicts, want)
 	}
-	for _, strategy := range []string{"RollingUpdate", ""} { // naming it and leaving it out again
+	for _, strategy := range []string{"RollingUpdate", ""} { // specify the type, then omit it again
 		object := database(namespace, 3)
 		if strategy != "" {
 			object = withType(strategy)

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stranded returns, by claim, the nodes that are gone although volumes of replicas are tied to them. It reads only the volumes of replicas
-// that should run and have no pod on a node that exists; none if nodes or volumes may not be read.
+// stranded maps PVCs to the deleted node that their PV is tied to. It only reads the PVs of desired replicas that have no pod on an
+// existing node, and finds nothing if reading nodes or PVs is forbidden.
 func (o observer) stranded(ctx context.Context, f facts, state regions.ClusterState) (map[string]string, error) {
 	if f.nodesSeen == "" {
 		return nil, nil //nolint:nilnil // nothing is known
@@ -34,13 +34,14 @@ func (o observer) stranded(ctx context.Context, f facts, state regions.ClusterSt
 	return gone, err
 }
 
-// nodeGone returns the one node that reaches a volume, if it is not among these. A zone without nodes may get some again, and is no loss.
+// nodeGone returns the only node that can attach a PV, if that node no longer exists. A zone without nodes does not count, because it may
+// get new ones.
 func nodeGone(volume *corev1.PersistentVolume, nodes []corev1.Node) string {
 	if volume == nil || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return ""
 	}
 	only := ""
-	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms { // any of them may match
+	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms { // terms are ORed
 		all := slices.Concat(term.MatchExpressions, term.MatchFields)
 		i := slices.IndexFunc(all, namesNode)
 		if i < 0 || hasNode(nodes, all[i].Key, all[i].Values[0]) || only != "" && only != all[i].Values[0] {
@@ -51,15 +52,15 @@ func nodeGone(volume *corev1.PersistentVolume, nodes []corev1.Node) string {
 	return only
 }
 
-// namesNode reports whether a requirement is for one node: by its name, its hostname, or the label that a driver of local disks gives
-// it, such as topology.topolvm.io/node or openebs.io/nodename.
+// namesNode reports whether a requirement selects one node by its name, its hostname, or the label of a local storage driver, such as
+// topology.topolvm.io/node or openebs.io/nodename.
 func namesNode(r corev1.NodeSelectorRequirement) bool {
 	last := r.Key[strings.LastIndexByte(r.Key, '/')+1:]
 	return r.Operator == corev1.NodeSelectorOpIn && len(r.Values) == 1 &&
 		slices.Contains([]string{metav1.ObjectNameField, "hostname", "node", "nodename"}, last)
 }
 
-// hasNode reports whether a node has this name, or this value of a label. A driver labels a node only once it runs there.
+// hasNode matches value against both the label and the node's name, because a driver only labels a node once it runs there.
 func hasNode(nodes []corev1.Node, label, value string) bool {
 	return value != "" && slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name == value || n.Labels[label] == value })
 }

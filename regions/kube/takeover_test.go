@@ -53,7 +53,7 @@ func TestApplyTakesOverEqualValuesOnly(t *testing.T) {
 	}
 }
 
-// An atomic field (fieldRef) that an importer wrote with its defaults conflicts without differing.
+// An atomic field (fieldRef) that an importer wrote with its defaults conflicts although its value is the same.
 func TestApplyTakesOverOwnership(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -92,8 +92,7 @@ func TestApplyTakesOverOwnership(t *testing.T) {
 	}
 }
 
-// What was looked at and what is written over is the same state: if the object changes after the dry run, the forced apply
-// is refused, and the object is looked at again.
+// If the object changes after the dry run, the forced apply must fail.
 func TestTakeOverIsBoundToWhatWasSeen(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -143,7 +142,7 @@ func TestDeleteLooksFirst(t *testing.T) {
 	if err := c.deleteSeen(t.Context(), at, seen); !errors.Is(err, ErrChanged) {
 		t.Errorf("a modified object: %v, want ErrChanged", err)
 	}
-	for range 2 { // the second time it is gone already
+	for range 2 { // deleting is idempotent
 		if err := c.Delete(t.Context(), ref); err != nil {
 			t.Error(err)
 		}
@@ -169,7 +168,7 @@ func TestDeleteOfAnOldKind(t *testing.T) {
 	if _, err := c.Apply(t.Context(), budget, ApplyOptions{Manager: ManagerQuorate}); err != nil {
 		t.Fatal(err)
 	}
-	// Kubernetes 1.25 stopped serving the version in which it was once recorded.
+	// Kubernetes 1.25 removed the API version in which the object was recorded.
 	ref := regions.ObjectRef{APIVersion: "policy/v1beta1", Kind: "PodDisruptionBudget", Namespace: namespace, Name: "p"}
 	if err := c.Delete(t.Context(), ref); err != nil {
 		t.Fatal(err)
@@ -183,7 +182,7 @@ func TestDeleteOfAnOldKind(t *testing.T) {
 	}
 }
 
-// Discovery skips a group whose own API server is down: its objects may still be there.
+// Discovery skips a group whose API server is down, but its objects may still exist.
 func TestDeleteBehindADeadAggregatedServer(t *testing.T) {
 	t.Parallel()
 	mux := servingConfigMaps()
@@ -196,7 +195,7 @@ func TestDeleteBehindADeadAggregatedServer(t *testing.T) {
 	}
 }
 
-// A write's 500 is not taken for a dead cluster: here it is the schema's answer.
+// The API server reports a field that is not in the schema with a 500.
 func TestRejectedByTheSchemaIsAnAnswer(t *testing.T) {
 	t.Parallel()
 	var patches atomic.Int32
@@ -256,7 +255,6 @@ func TestALeaseWithoutADurationRunsOut(t *testing.T) {
 	}
 }
 
-// What quorate made for another deployment is deleted only for that one.
 func TestDeleteOfAnotherDeployment(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

@@ -15,14 +15,13 @@ import (
 )
 
 const (
-	// TermAnnotation is a Lease's regions.Term, as JSON.
+	// TermAnnotation holds a Lease's [regions.Term] as JSON.
 	TermAnnotation = "quorate.dev/term"
-	// managerLock owns only regions.EpochAnnotation, so that neither an overlay nor a run's next step takes that away.
+	// managerLock is the field manager of only [regions.EpochAnnotation], so that no other apply removes it.
 	managerLock = "quorate-lock"
 )
 
-// termOf returns what a Lease says beside its holder. If it is damaged, it says nothing: then the record decides, and the
-// next run writes it anew.
+// termOf returns nil if the annotation is missing or corrupt. The state ConfigMap then decides, and the next run rewrites the annotation.
 func termOf(lease *coordinationv1.Lease) *regions.Term {
 	var term regions.Term
 	if json.Unmarshal([]byte(lease.Annotations[TermAnnotation]), &term) != nil {
@@ -39,11 +38,11 @@ func setTerm(lease *coordinationv1.Lease, term regions.Term) error {
 	return err
 }
 
-// Overtaken says that another run has begun since.
+// Overtaken reports that a newer run has fenced this one.
 type Overtaken struct {
 	Cluster string
 	Object  regions.ObjectRef
-	Epoch   int // of the later run
+	Epoch   int // of the newer run
 }
 
 func (e *Overtaken) Error() string {
@@ -51,9 +50,9 @@ func (e *Overtaken) Error() string {
 		"sequence number %d)", e.Cluster, e.Object, e.Epoch)
 }
 
-// MarkStatefulSet gives a StatefulSet the epoch of a run. It touches no pod, but gives the set a new resourceVersion:
-// whatever an earlier run decided on what it saw before fails. A set that does not exist needs no epoch; if it has that of
-// a later run, the error is an Overtaken.
+// MarkStatefulSet annotates a StatefulSet with a run's epoch. That restarts no pods but changes the resourceVersion, so pending
+// conditional writes of older runs fail. A missing StatefulSet is not an error. It returns a FencedError if the StatefulSet has a newer
+// epoch.
 func (s statefulSets) MarkStatefulSet(ctx context.Context, namespace, name string, epoch int) error {
 	t, err := s.target(ctx, map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet",

@@ -21,7 +21,7 @@ func TestTermOfALease(t *testing.T) {
 	if _, err := c.RenewLease(t.Context(), namespace, "lock", mine, time.Now); err != nil {
 		t.Fatal(err)
 	}
-	mine.Term = nil // a renewal keeps it, and so does whoever comes next, of whatever version
+	mine.Term = nil // a request without a term preserves it, as do older versions
 	if _, err := c.RenewLease(t.Context(), namespace, "lock", mine, time.Now); err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestTermOfALease(t *testing.T) {
 	}
 }
 
-// A marked StatefulSet has changed for everybody who has read it before, and keeps its pods as they are.
+// Fencing invalidates earlier reads without restarting pods.
 func TestMarkStatefulSet(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -57,7 +57,7 @@ func TestMarkStatefulSet(t *testing.T) {
 		before.ResourceVersion); !errors.Is(err, ErrChanged) {
 		t.Errorf("a stale write: %v", err)
 	}
-	eventually(t, "an up-to-date write", func() bool { // its controller writes the status meanwhile
+	eventually(t, "an up-to-date write", func() bool { // the controller updates the status concurrently
 		_, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 3},
 			observeSet(t, c, namespace).ResourceVersion)
 		if err != nil && !errors.Is(err, ErrChanged) {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Which authorities the replicas trust has a key of its own in the record, which an earlier version of quorate keeps.
+// The trusted CAs have their own key, so that an older quorate preserves them.
 func TestTrustInTheRecord(t *testing.T) {
 	t.Parallel()
 	stored := map[string]string{

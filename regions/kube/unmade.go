@@ -10,10 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// judgeUnmade finds out what an API server refuses of an object whose namespace does not exist yet, and what it warns of:
-// by a dry run of the same object in namespace default, which every cluster has, under a name that nobody has. Nothing is
-// made. Whatever is special to that namespace says nothing about the one to come: what these credentials may do there, its
-// quotas, limits, policies and Pod Security level.
+// judgeUnmade validates an object whose namespace does not exist yet, by dry-running it under a unique name in namespace default. It
+// ignores results that are specific to that namespace: permissions, quotas, limits, policies and Pod Security.
 func (c comparison) judgeUnmade(ctx context.Context, t target, unmade dryRunResult, said *collected) (dryRunResult, error) {
 	ref := t.ref
 	ref.Namespace, ref.Name = metav1.NamespaceDefault, c.unusedName(ref.Name)
@@ -42,15 +40,15 @@ func (c comparison) judgeUnmade(ctx context.Context, t target, unmade dryRunResu
 	return unmade, nil
 }
 
-// unusedName returns a name that begins like the one given, and ends as no object's does: with a digest under this process's own key.
+// unusedName appends a keyed digest to name, so that it matches no existing object.
 func (c comparison) unusedName(name string) string {
-	const most = 40 // so that it is no longer than any kind allows
+	const most = 40 // keeps the result within every kind's name limit
 	_, digest, _ := strings.Cut(c.masker.digest([]byte(name)), ":")
 	return strings.TrimRight(name[:min(len(name), most)], "-.") + "-" + digest
 }
 
-// isMalformed tells whether the API server refuses the object itself. Policies and webhooks, which may be about one
-// namespace alone, answer with the same codes.
+// isMalformed reports whether the API server rejected the object itself. Admission policies and webhooks use the same status codes, but
+// may be specific to a namespace.
 func isMalformed(err error) bool {
 	others := regexp.MustCompile(`denied (the )?request|does not support dry run`)
 	switch statusCode(err) {

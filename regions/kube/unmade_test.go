@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What no namespace would take is refused before there is one, by the name of the field; whatever is special to namespace
-// default does not matter.
+// Invalid fields are reported before the namespace exists, and the contents of namespace default do not affect the result.
 func TestCompareWithoutNamespace(t *testing.T) {
 	t.Parallel()
 	c, _ := sandboxCluster(t)

@@ -7,8 +7,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Unopened returns a cluster for which Open could make no client, for callers that have to go on without it. It never connects to
-// anything, and every request to it fails as Unreachable, for this reason.
+// Unopened returns a placeholder for a cluster that Open failed on. It never connects, and every request fails as Unreachable with the
+// given reason.
 func Unopened(name string, why error, opts Options) (*Cluster, error) {
 	opts = opts.withDefaults()
 	refuse := func(context.Context, string, string) (net.Conn, error) {

@@ -10,11 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestUpgradeInTheRecord: an upgrade has a key of its own, which is there only as long as the upgrade can be taken back. So
-// has what people tell runs. Records without it, and keys of others, stay as they were.
+// upgrade.json only exists while an upgrade can be rolled back, and control.json only while it has content. Other keys are preserved.
 func TestUpgradeInTheRecord(t *testing.T) {
 	t.Parallel()
-	// As commit 9edf4ca writes it.
+	// As written by commit 9edf4ca.
 	former := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{\n \"use1\": \"uid\"\n}",
 		"database.json": "{\n \"clusterID\": \"id\",\n \"installed\": \"run\"\n}", "later.json": "{}",

@@ -110,7 +110,7 @@ func TestRecordSurvivesEncoding(t *testing.T) {
 	})
 }
 
-// A damaged part that other clusters have too counts as nothing. What only this cluster knows has to be mended.
+// A corrupt critical key is an error, and any other corrupt key is treated as empty.
 func TestDamagedRecord(t *testing.T) {
 	t.Parallel()
 	torn := func(key string) (regions.Record, error) {
@@ -138,7 +138,7 @@ func TestDamagedRecord(t *testing.T) {
 	}
 }
 
-// A Lease lasts as long as it says, but not for ever: nobody asks for that.
+// A missing or implausibly long duration is replaced with the requested one.
 func TestLeaseLifetime(t *testing.T) {
 	t.Parallel()
 	request := LeaseRequest{Duration: 30 * time.Second}
@@ -154,7 +154,7 @@ func TestLeaseLifetime(t *testing.T) {
 func TestLeaseClockCountsFromOurSighting(t *testing.T) {
 	var clock leaseClock
 	start := time.Unix(5000, 0)
-	lease := regions.LeaseState{Holder: "a", RenewTime: time.Unix(1, 0), Transitions: 1} // its holder's clock is far behind
+	lease := regions.LeaseState{Holder: "a", RenewTime: time.Unix(1, 0), Transitions: 1} // the holder's clock is far behind
 	if since := clock.unchangedSince("n/l", lease, start); !since.Equal(start) {
 		t.Errorf("first seen at %s", since)
 	}

@@ -16,30 +16,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// heartbeat is how often a watch asks whether the API server still answers:
-// a watch on a connection that died silently looks exactly like one on which nothing happens.
+// heartbeat is how often the API server is polled during a watch, because a dead connection looks like an idle one.
 const heartbeat = 5 * time.Second
 
-// Snapshot is the latest state of a cluster, or why there is none.
+// Snapshot is the latest state of a cluster, or the reason why it is unknown.
 type Snapshot struct {
-	// State has neither record nor Lease, and other namespaces were not looked at; its nodes, version and UID are those at
-	// the time of the (re)connection. If Err is set, it has nothing but its names.
+	// State omits the state ConfigMap, the Lease and other namespaces. Its nodes, version and UID are from the last (re)connection. If
+	// Err is set, it contains only names.
 	State regions.ClusterState
-	// Err says that the state is unknown at present, such as Unreachable. The watch keeps trying.
+	// Err is set while the state is unknown, for example to Unreachable. The watch keeps retrying.
 	Err error
 }
 
-// watcher follows a deployment in its cluster.
+// watcher watches a deployment in one cluster.
 type watcher struct {
 	*connection
 	basics    basics
 	workloads workloads
 }
 
-// Watch reports the scope's complete state at first, and again after each change of its StatefulSets, revisions, pods and
-// claims. The latest state wins: one that nobody took in time is replaced, so a slow reader never delays the watch. A lost
-// connection is reported within about 20 s, even if it died silently, and made again with fresh lists. The channel is
-// closed when ctx ends.
+// Watch sends the scope's complete state initially and after every change to its StatefulSets, revisions, pods or PVCs. An unread
+// snapshot is replaced, so a slow reader never blocks the watch. A lost connection is reported within about 20 s, even if it died
+// silently, and is re-established with fresh lists. The channel is closed when ctx is done.
 func (w watcher) Watch(ctx context.Context, scope Scope) <-chan Snapshot {
 	out := make(chan Snapshot, 1)
 	go func() {
@@ -74,7 +72,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// offer replaces what is in the channel. Only one goroutine may offer.
+// offer replaces any unread snapshot in the channel. There must be only one sender.
 func offer(out chan Snapshot, snapshot Snapshot) {
 	select {
 	case <-out:
@@ -83,7 +81,7 @@ func offer(out chan Snapshot, snapshot Snapshot) {
 	out <- snapshot
 }
 
-// session watches until the first failure, and tells whether it ever reported a state.
+// session also reports whether it sent at least one state.
 func (w watcher) session(ctx context.Context, scope Scope, out chan Snapshot) (spoke bool, err error) {
 	facts, err := w.basics.facts(ctx, scope)
 	if err != nil {
@@ -133,7 +131,7 @@ func signal(change chan<- struct{}) {
 	}
 }
 
-// mirrored returns the state in the mirrors; false until every one is complete.
+// mirrored returns false until all caches have synced.
 func (w watcher) mirrored(scope Scope, f facts, mirrors map[string]*mirror) (regions.ClusterState, bool) {
 	l := listing{seen: map[string]string{}}
 	complete := true
@@ -147,7 +145,7 @@ func (w watcher) mirrored(scope Scope, f facts, mirrors map[string]*mirror) (reg
 	return assemble(w.name, scope, f, l), true
 }
 
-// reflector keeps a mirror up to date. It would retry for ever and in silence, so failures are caught where they come up.
+// reflector intercepts list and watch errors, which the reflector would otherwise retry silently forever.
 func (w watcher) reflector(r resource, m *mirror, fail context.CancelCauseFunc) *cache.Reflector {
 	logger := w.logger()
 	source := &cache.ListWatch{
@@ -165,8 +163,8 @@ func (w watcher) reflector(r resource, m *mirror, fail context.CancelCauseFunc) 
 	return cache.NewReflectorWithOptions(source, r.sample, m, cache.ReflectorOptions{Name: r.name, Logger: &logger})
 }
 
-// report ends the session on a failure. The reflector mends an expired resourceVersion itself, by listing again, and so it
-// does with a server that cannot stream lists (KEP-3157).
+// report ignores the errors that the reflector handles by relisting: an expired resourceVersion, and a server without streaming lists
+// (KEP-3157).
 func (w watcher) report(ctx context.Context, attempt string, err error, fail context.CancelCauseFunc) {
 	if err == nil || ctx.Err() != nil || apierrors.IsResourceExpired(err) || apierrors.IsGone(err) || apierrors.IsInvalid(err) {
 		return
@@ -174,7 +172,7 @@ func (w watcher) report(ctx context.Context, attempt string, err error, fail con
 	fail(w.explainRead(ctx, attempt, err))
 }
 
-// beat asks for the version at every heartbeat, and ends the session if no answer comes. also does what else is due then.
+// beat requests the server version at every interval, calls fail on errors, and then calls onTick.
 func (w watcher) beat(ctx context.Context, fail context.CancelCauseFunc, also func(context.Context)) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		if _, err := w.basics.version(ctx); err != nil && ctx.Err() == nil {

@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// await reads snapshots until one is as wanted.
 func await(t *testing.T, snapshots <-chan Snapshot, what string, wanted func(Snapshot) bool) Snapshot {
 	t.Helper()
 	deadline := time.After(40 * time.Second)
@@ -74,7 +73,7 @@ func TestWatchAcrossAStop(t *testing.T) {
 				t.Errorf("pods seen up to %q, before up to %q", again.State.Seen["pods"], seen.State.Seen["pods"])
 			}
 			cancel()
-			for range snapshots { // ends only when the channel is closed
+			for range snapshots { // wait for the channel to be closed
 			}
 		})
 	}
@@ -107,6 +106,6 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 		t.Errorf("%v, want Unreachable", s.Err)
 	}
 	cancel()
-	for range snapshots { // what was on its way
+	for range snapshots { // drain the channel
 	}
 }

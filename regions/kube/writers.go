@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// templateWriters returns the fields of a StatefulSet's pod template that belong to managers other than quorate's.
+// templateWriters returns the fields of a StatefulSet's pod template that managers other than quorate own.
 func templateWriters(managed []metav1.ManagedFieldsEntry) []regions.FieldConflict {
 	template := fieldpath.MakePathOrDie("spec", "template")
 	var fields []regions.FieldConflict

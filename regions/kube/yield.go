@@ -9,12 +9,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// marks are the labels that say who deploys an object, and as part of what (Kubernetes, Recommended Labels). Argo CD and
-// Helm find their objects by them, and quorate needs none of them on an object that exists.
+// marks are the recommended labels by which Argo CD and Helm track their objects. quorate needs none of them on an existing object.
 var marks = []string{managedByLabel, "app.kubernetes.io/instance", "app.kubernetes.io/part-of"} //nolint:gochecknoglobals // constant
 
-// ours returns what ManagerQuorate applies of an object: neither the fields that ManagerRollout steps nor those that are left to others.
-// Quantities whose value does not change keep their live spelling.
+// ours returns the object as ManagerQuorate applies it, without the fields of ManagerRollout and without foreign labels and annotations.
+// Unchanged quantities keep their live notation.
 func ours(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	object = withoutRollout(object, live)
 	if live != nil {
@@ -31,14 +30,14 @@ func ours(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	return out
 }
 
-// leftField is a label or an annotation that stays as somebody else set it.
+// leftField is a label or annotation that keeps the value set by another manager.
 type leftField struct {
-	field, key string // such as labels, app.kubernetes.io/instance
+	field, key string // for example "labels" and "app.kubernetes.io/instance"
 	managers   []string
 }
 
-// leftToOthers returns the labels and annotations that other managers own at another value, and that are theirs: all those
-// of a namespace, which has more users than the database, and the marks of any object.
+// leftToOthers returns the labels and annotations that other managers own with a different value and that quorate does not overwrite: all
+// of those on a Namespace, which is shared, and the tracking labels on any object.
 func leftToOthers(object, live *unstructured.Unstructured) []leftField {
 	if live == nil {
 		return nil
@@ -61,7 +60,7 @@ func leftToOthers(object, live *unstructured.Unstructured) []leftField {
 	return out
 }
 
-// leftFields returns those that somebody asked for in the overlay, for a comparison: nobody asks for a mark.
+// leftFields returns the foreign labels and annotations to report in a diff, which excludes the tracking labels.
 func leftFields(object, live *unstructured.Unstructured) []regions.FieldConflict {
 	var out []regions.FieldConflict
 	for _, l := range leftToOthers(object, live) {

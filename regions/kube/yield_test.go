@@ -18,7 +18,7 @@ func decode(t *testing.T, text string) *unstructured.Unstructured {
 	return object
 }
 
-// liveAs returns an object of a kind as Argo CD has left it: its labels, an annotation, and one label of quorate's.
+// liveAs returns an object with labels and an annotation owned by Argo CD, and one label owned by quorate.
 func liveAs(t *testing.T, api, kind string) *unstructured.Unstructured {
 	t.Helper()
 	return decode(t, fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"metadata":{"name":"bank",
@@ -32,8 +32,8 @@ func TestLeftToOthers(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		api, kind string
-		applied   []string // labels and annotations that quorate applies, of all that the overlay has
-		left      []string // of which the plan tells
+		applied   []string // the overlay's labels and annotations that quorate applies
+		left      []string // the foreign ones that the plan reports
 	}{
 		{"v1", "Namespace", []string{"new", "ours"}, []string{".metadata.annotations.team", ".metadata.labels.tier"}},
 		{"v1", "Service", []string{"new", "ours", "team", "tier"}, nil},
@@ -64,7 +64,7 @@ func TestLeftToOthers(t *testing.T) {
 	}
 }
 
-// A namespace that Argo CD has made is used as it is, and so are the labels by which it marks other objects as its own.
+// This holds for a Namespace that Argo CD created, and for other objects.
 func TestBesideArgoCD(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)

@@ -11,12 +11,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// zoneCopy finds out whether the API server copies a node's zone to its pods. A pod of the deployment that has the label
-// shows it at no cost. One without it shows nothing: it may be older than the server. Then the server is asked, by a dry
-// run, to admit a pod that is on a node already: the admission plugin that labels a pod when it is bound labels such a one
-// when it is created (kubernetes, plugin/pkg/admission/podtopologylabels/admission.go, admitPod), and nothing is stored.
+// zoneCopy checks whether the API server copies a node's zone label to its pods. An existing replica with the label proves it, but one
+// without may predate the feature. In that case it dry-runs a pod with nodeName set, which the admission plugin labels on creation
+// (kubernetes, plugin/pkg/admission/podtopologylabels/admission.go, admitPod).
 //
-// If anything prevents an answer, unknown says what; it is never an error.
+// If the check is not possible, unknown gives the reason.
 func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing) (found regions.ZoneCopy, unknown string) {
 	for _, pod := range l.pods {
 		if _, ours := replicaOf(pod, scope.Pools); ours && pod.Labels[corev1.LabelTopologyZone] != "" {
@@ -47,7 +46,6 @@ func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing)
 	return regions.ZoneNotCopied, ""
 }
 
-// admitted returns a pod on the node as the API server would store it; a dry run stores nothing.
 func (o observer) admitted(ctx context.Context, namespace, node string) (*corev1.Pod, error) {
 	var pod *corev1.Pod
 	err := o.read(ctx, "create a pod (dry run) on node "+node, func(ctx context.Context) (err error) {
@@ -59,8 +57,7 @@ func (o observer) admitted(ctx context.Context, namespace, node string) (*corev1
 	return pod, err
 }
 
-// zonePod keeps to Pod Security level restricted, so that no namespace refuses it. It is never stored,
-// and its image never pulled.
+// zonePod returns a pod for dry runs that meets the restricted Pod Security level, so that every namespace admits it.
 func zonePod(node string) *corev1.Pod {
 	no, yes := false, true
 	return &corev1.Pod{

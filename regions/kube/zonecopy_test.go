@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// admits answers the dry run of a pod as an API server does that copies these labels of its node.
+// admits responds to a pod dry run like an API server that copies these labels from the node.
 func admits(t *testing.T, labels map[string]string) http.HandlerFunc {
 	t.Helper()
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -42,7 +42,7 @@ func zonedNode(name, zone string) corev1.Node {
 	return node
 }
 
-// replicaPod returns a pod of a pool, with its zone's label if it has one.
+// replicaPod omits the zone label if zone is empty.
 func replicaPod(pool, zone string) *corev1.Pod {
 	yes := true
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
@@ -125,7 +125,7 @@ func TestZoneCopy(t *testing.T) {
 	golden.Assert(t, said.String(), "zone-copy-unknown.golden")
 }
 
-// A real API server answers the dry run in a namespace that admits only restricted pods, and keeps nothing.
+// The dry run also works in a namespace with the restricted Pod Security level, and creates no pod.
 func TestZoneCopyOfAServer(t *testing.T) {
 	t.Parallel()
 	c, namespace := sandboxCluster(t)
@@ -139,7 +139,7 @@ func TestZoneCopyOfAServer(t *testing.T) {
 	var state regions.ClusterState
 	scope := dbScope(namespace)
 	scope.AskZoneCopy = true
-	eventually(t, "the namespace admits pods", func() bool { // its ServiceAccount comes a little later
+	eventually(t, "the namespace admits pods", func() bool { // the default ServiceAccount is created asynchronously
 		var err error
 		state, err = c.Observe(t.Context(), scope)
 		return err == nil && state.ZoneCopyUnknown == ""

@@ -1,5 +1,5 @@
-// Package reach finds out whether TCP connections can be opened, and how long that takes. It runs inside pods, where
-// preflight looks at the network as the database will see it.
+// Package reach tests TCP connectivity and latency from inside pods, so that preflight sees the same network as the database. Listen is
+// the server side and RoundTrip the client side.
 package reach
 
 import (
@@ -13,14 +13,13 @@ import (
 	"time"
 )
 
-// Listen accepts connections on all addresses of this machine at the ports, and closes each at once, until ctx ends. They are opened in
-// the order given: who reaches the last can reach all.
-// listening is called when all of them are open. An error names the port that cannot be listened on.
+// Listen accepts and immediately closes connections on the ports, on all addresses, until ctx is done. Ports are opened in order, so
+// reaching the last implies that all are open; listening is then called. An error names the port that failed.
 func Listen(ctx context.Context, ports []int, listening func()) error {
 	var listeners []net.Listener
 	defer func() {
 		for _, l := range listeners {
-			_ = l.Close() // nothing is in flight that anybody waits for
+			_ = l.Close() // no data is in flight
 		}
 	}()
 	for _, port := range ports {
@@ -34,7 +33,7 @@ func Listen(ctx context.Context, ports []int, listening func()) error {
 	listening()
 	stop := context.AfterFunc(ctx, func() {
 		for _, l := range listeners {
-			_ = l.Close() // Accept ends by it
+			_ = l.Close() // unblocks Accept
 		}
 	})
 	defer stop()
@@ -56,13 +55,13 @@ func accept(ctx context.Context, l net.Listener) error {
 		case err != nil:
 			return fmt.Errorf("accept a connection on %s: %w", l.Addr(), err)
 		}
-		_ = conn.Close() // that it could be opened is all that is asked
+		_ = conn.Close() // only the handshake matters
 	}
 }
 
-// RoundTrip opens a TCP connection to host:port several times, one after the other, each within the limit, and gives the time of the
-// fastest: a handshake is one round trip (RFC 9293 section 3.5), and the fastest waited least in queues. host is an address, since
-// looking up a name would be timed too. The error is the last one, where no attempt succeeded.
+// RoundTrip opens several TCP connections in sequence and returns the fastest handshake, which is one round trip (RFC 9293 section 3.5)
+// with the least queueing. address must be ip:port, or the DNS lookup would be timed too. If all attempts fail, it returns the last
+// error.
 func RoundTrip(ctx context.Context, address string, attempts int, limit time.Duration, now func() time.Time) (time.Duration, error) {
 	var trips []time.Duration
 	var last error

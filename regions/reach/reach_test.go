@@ -11,7 +11,6 @@ import (
 	"time"
 )
 
-// free is a port that nobody listens on.
 func free(t *testing.T) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -22,7 +21,7 @@ func free(t *testing.T) int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-// deaf is an address on which nobody can begin to listen while the test runs: the near end of a connection.
+// deaf returns the local end of a connection, where nothing can start listening during the test.
 func deaf(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -68,7 +67,6 @@ func TestRoundTripToAListener(t *testing.T) {
 	}
 }
 
-// The fastest of the attempts counts, by the clock that is passed in.
 func TestTheFastestCounts(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

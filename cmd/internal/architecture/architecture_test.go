@@ -16,10 +16,9 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// repository is the root of the tree these tests are about.
 const repository = "../../.."
 
-// product gives the files of the main module that are no tests.
+// product returns the non-test files of the main module.
 func product(t *testing.T) []source {
 	t.Helper()
 	return scanned(t, func(file string) bool {
@@ -27,7 +26,7 @@ func product(t *testing.T) []source {
 	})
 }
 
-// scanned gives the files of the repository for which keep holds.
+// scanned returns the repository's Go files that keep accepts.
 func scanned(t *testing.T, keep func(file string) bool) []source {
 	t.Helper()
 	sources, err := scan(os.DirFS(repository), keep)
@@ -55,8 +54,6 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-// What a pure package imports may import in turn; nothing of it may be one of the libraries that
-// are kept out. The go command knows the whole closure.
 func TestPurePackagesStayPureInAllTheyImport(t *testing.T) {
 	var pureOnes []string
 	for _, s := range product(t) {
@@ -79,7 +76,7 @@ func TestPurePackagesStayPureInAllTheyImport(t *testing.T) {
 	}
 }
 
-// The rules must notice what they forbid: each of these files breaks one, and the others break none.
+// Each of these files breaks a rule.
 func TestRulesNoticeWhatTheyForbid(t *testing.T) {
 	const own = modulePath + "/"
 	var said strings.Builder
@@ -140,7 +137,7 @@ func TestRulesAllowWhatTheDesignAllows(t *testing.T) {
 	}
 }
 
-// parsed is a tree of one file, scanned.
+// parsed scans a tree that consists of one file with the given body.
 func parsed(t *testing.T, file, body string) []source {
 	t.Helper()
 	data := "package " + path.Base(path.Dir(file)) + "\n" + body + "\n"
@@ -151,7 +148,7 @@ func parsed(t *testing.T, file, body string) []source {
 	return sources
 }
 
-// listedPackage is what is read of `go list -json`.
+// listedPackage is the part of `go list -json` that the tests read.
 type listedPackage struct {
 	ImportPath string
 	Imports    []string
@@ -181,7 +178,6 @@ func goList(t *testing.T, args ...string) []listedPackage {
 	}
 }
 
-// importers names the packages that import one directly.
 func importers(listed []listedPackage, imported string) []string {
 	var found []string
 	for _, p := range listed {

@@ -10,10 +10,10 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// changing are the names by which the command line checks and runs a plan. A command that used them by itself could forget one.
+// changing lists the functions that check and run a plan. A command that called them directly could omit a check.
 func changing() []string { return []string{"CheckRights", "CheckReceivers", "RunPlan"} }
 
-// changedElsewhere gives the files that check or run a plan beside the one place that does all of it.
+// changedElsewhere reports files other than change.go that check or run a plan.
 func changedElsewhere(sources []source) []string {
 	var found []string
 	for _, s := range sources {

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// oldestCoreDNS is the first without CVE-2026-86003 and CVE-2026-82399: older ones pass updates of strangers on, and run out of memory.
+// oldestCoreDNS fixes CVE-2026-86003 and CVE-2026-82399: older versions forward untrusted updates and can run out of memory.
 const oldestCoreDNS = "v1.14.7"
 
-// coreDNSVersion is a version behind the name of CoreDNS' image or module.
+// coreDNSVersion matches the version after a CoreDNS image or module name.
 var coreDNSVersion = regexp.MustCompile(`(?i)\bcoredns[:@ ]v?(1\.[0-9]+\.[0-9]+)\b`)
 
-// What people copy from manifests, examples and guides runs for years.
+// Users copy versions from manifests, examples and guides, and then run them for years.
 func TestNoOldCoreDNS(t *testing.T) {
 	found := 0
 	err := fs.WalkDir(os.DirFS(repository), ".", func(file string, entry fs.DirEntry, err error) error {

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// profilesDir has a directory for each database, and the one package that names them.
+// profilesDir has a directory for each database, and is the only package that may name them.
 const profilesDir = "kustomize/profiles"
 
-// databases gives the names by which code could mean one database: those of the profiles, with or without "db".
+// databases returns the names of the database profiles, without a "db" suffix.
 func databases(t *testing.T) []string {
 	t.Helper()
 	entries, err := os.ReadDir(repository + "/" + profilesDir)
@@ -26,22 +26,22 @@ func databases(t *testing.T) []string {
 	return names
 }
 
-// mayName tells where a database's name is no knowledge of it.
+// mayName reports whether this mention of a database is an allowed exception.
 func mayName(s source, word string) bool {
 	switch s.file {
 	case "cmd/internal/cli/init.go":
-		return strings.Contains(word, "quorate init --name") // an example of the command
+		return strings.Contains(word, "quorate init --name") // a usage example
 	case "kustomize/adopt/topology.go":
-		return strings.Contains(word, "(etcd, ZooKeeper)") // examples, in a comment that is written into a topology
+		return strings.Contains(word, "(etcd, ZooKeeper)") // examples in a generated topology comment
 	case "dns/stub/conflicts.go":
-		return word == `"etcd"` // a plugin of CoreDNS
+		return word == `"etcd"` // a CoreDNS plugin
 	}
 	row, _ := layerOf(layers(), s.pkg())
 	return s.pkg() == profilesDir || row.kind == support ||
-		s.pkg() == "planner/fleet" // plays the databases, and so their own commands
+		s.pkg() == "planner/fleet" // simulates the databases and their commands
 }
 
-// named gives the words by which files name a database, one a line.
+// named reports each identifier or literal that names a database.
 func named(sources []source, databases []string) []string {
 	var found []string
 	for _, s := range sources {

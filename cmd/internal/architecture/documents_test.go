@@ -20,7 +20,7 @@ var (
 	linked   = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
 )
 
-// documents are the texts of all Markdown files by their paths, without code.
+// documents returns the text of every Markdown file by path, without fenced code blocks.
 func documents(t *testing.T) map[string]string {
 	t.Helper()
 	root, found, skipped := os.DirFS("../../.."), map[string]string{}, []string{"bin", "dist", "testdata"}
@@ -43,7 +43,7 @@ func documents(t *testing.T) map[string]string {
 	return found
 }
 
-// places are the anchors of a document: those of its headings, as GitHub makes them, and its own.
+// places returns a document's explicit anchors, and those that GitHub generates from its headings.
 func places(text string) map[string]bool {
 	found := map[string]bool{"": true}
 	for _, heading := range headings.FindAllStringSubmatch(text, -1) {
@@ -64,13 +64,12 @@ func places(text string) map[string]bool {
 	return found
 }
 
-// misled gives the links of a document that lead nowhere.
 func misled(documents map[string]string, file string, there func(string) bool) []string {
 	var found []string
 	for _, link := range links.FindAllStringSubmatch(codes.ReplaceAllString(documents[file], ""), -1) {
 		target, place, _ := strings.Cut(link[1], "#")
 		if strings.Contains(target, ":") {
-			continue // outside of the repository
+			continue // an external link
 		}
 		to := file
 		if target != "" {
@@ -115,7 +114,6 @@ func TestGuidesAreListed(t *testing.T) {
 	}
 }
 
-// Who looks for the code of a refusal finds it.
 func TestRefusalsAreExplained(t *testing.T) {
 	root := os.DirFS("../../..")
 	page, err := fs.ReadFile(root, "docs/reference/refusals.md")
@@ -129,7 +127,7 @@ func TestRefusalsAreExplained(t *testing.T) {
 	code, count := regexp.MustCompile(`(?:Code: +|const code\w+ = )"([a-z-]+)"`), 0
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "planner/stale") {
-			continue // the codes there say why a saved plan is out of date
+			continue // these codes describe drift of a saved plan
 		}
 		text, err := fs.ReadFile(root, file)
 		if err != nil {

@@ -12,13 +12,12 @@ import (
 	"testing"
 )
 
-// Who compares kinds of steps has to be found again for each new kind. These tables are asked instead.
+// tablesOfKinds lists the only files that may compare step kinds. Any other comparison would need a review for each new kind.
 func tablesOfKinds() []string { return []string{"planner/kinds.go", "planner/rollout/steps.go"} }
 
-// aKind is how the constants for kinds of steps, and for the hooks among them, are called.
 var aKind = regexp.MustCompile(`^(Kind|Hook)[A-Z]\w*$`)
 
-// comparedKinds gives the places in a file where a kind of step is used for anything but making a step of it.
+// comparedKinds reports uses of a step kind other than as a field value or a call argument.
 func comparedKinds(file, body string, kinds []string) []string {
 	places := token.NewFileSet()
 	parsed, err := parser.ParseFile(places, file, body, parser.SkipObjectResolution)
@@ -48,7 +47,7 @@ func comparedKinds(file, body string, kinds []string) []string {
 	return found
 }
 
-// stepKinds are the constants of the package planner that name a kind of step or a hook.
+// stepKinds returns the names of the planner's step kind and hook constants.
 func stepKinds(t *testing.T) []string {
 	t.Helper()
 	var found []string

@@ -6,30 +6,28 @@ import (
 	"strings"
 )
 
-// modulePath is what the imports of this repository start with.
 const modulePath = "quorate.dev/quorate"
 
-// kind says what a package is for, and so which rules it obeys.
+// kind is a package's role, which determines the rules that apply to it.
 type kind string
 
 const (
-	pure    kind = "pure"    // values and arithmetic: no I/O, no clock, no randomness
-	engine  kind = "engine"  // acts through the interfaces it declares
-	adapter kind = "adapter" // the one door to something outside
-	command kind = "command" // what the user runs
-	support kind = "support" // used by tests alone
+	pure    kind = "pure"    // no I/O, clock or randomness
+	engine  kind = "engine"  // acts through the interfaces that it declares
+	adapter kind = "adapter" // wraps an external system
+	command kind = "command" // part of the CLI
+	support kind = "support" // used only by tests
 )
 
-// layer is one row: the packages that match, what they are, and which other packages of this
-// repository they may import. Patterns are those of path.Match; "/..." at the end matches all below.
+// layer assigns a role to the matching packages, and lists the repository's packages that they may import. Patterns follow path.Match; a
+// trailing "/..." also matches all subpackages.
 type layer struct {
 	packages string
 	kind     kind
 	imports  []string
 }
 
-// layers gives the table, the first match counts. The rows of packages that are not written yet keep
-// their place: the design named them.
+// layers returns the layer table. The first matching row applies.
 func layers() []layer {
 	core := []string{
 		"regions", "regions/certificates", "dns", "kustomize", "kustomize/answers", "kustomize/profiles", "kustomize/lint", "planner",
@@ -106,23 +104,22 @@ func layers() []layer {
 	}
 }
 
-// wiring are the files that may build adapters: call what constructors says of them. The rest of the
-// command line may know an adapter's values and errors.
+// wiring lists the files that may construct adapters. The rest of the CLI may use only their values and errors.
 func wiring() []string {
 	return []string{"cmd/internal/session/*", "cmd/internal/nameservers/*", "cmd/internal/cli/wire*.go"}
 }
 
-// constructors is how the functions that build an adapter begin.
+// constructors lists the name prefixes of functions that construct an adapter.
 func constructors() []string { return []string{"New", "Open", "Listen", "Dial", "Connect", "Start"} }
 
 // door is a library that only some packages may import directly.
 type door struct {
-	library  string // the import path and all below it
+	library  string // import path, including subpackages
 	packages []string
 	why      string
 }
 
-// doors gives the libraries that are kept behind a door, so that replacing one stays cheap.
+// doors lists the libraries that are confined to a few packages, so that they stay cheap to replace.
 func doors() []door {
 	commands := []string{"cmd/quorate", "cmd/internal/..."}
 	return []door{
@@ -148,7 +145,7 @@ func doors() []door {
 	}
 }
 
-// impure are the imports that a pure package may not have, by path; a trailing slash means all below.
+// impure lists the imports that are forbidden in pure packages. A trailing slash matches all subpackages.
 func impure() []string {
 	return []string{
 		"os", "os/", "syscall", "path/filepath", "net/http", "net/http/", "crypto/rand", "math/rand", "math/rand/",
@@ -156,7 +153,7 @@ func impure() []string {
 	}
 }
 
-// impureUses are the names that a pure package may not use of a package that it may import.
+// impureUses lists, by package, the symbols that are forbidden in pure packages although the import is allowed.
 func impureUses() map[string][]string {
 	return map[string][]string{
 		"time": {"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"},
@@ -168,7 +165,7 @@ func impureUses() map[string][]string {
 	}
 }
 
-// matches tells whether the package (relative to the module) is meant by the pattern.
+// matches reports whether a package path, relative to the module, matches the pattern.
 func matches(pattern, pkg string) bool {
 	if pattern == "..." {
 		return true
@@ -180,12 +177,10 @@ func matches(pattern, pkg string) bool {
 	return err == nil && ok
 }
 
-// matchesAny tells whether one of the patterns means the package.
 func matchesAny(patterns []string, pkg string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return matches(p, pkg) })
 }
 
-// layerOf gives the row of a package; a package in no row is nobody's.
 func layerOf(table []layer, pkg string) (layer, bool) {
 	i := slices.IndexFunc(table, func(l layer) bool { return matches(l.packages, pkg) })
 	if i < 0 {
@@ -194,7 +189,7 @@ func layerOf(table []layer, pkg string) (layer, bool) {
 	return table[i], true
 }
 
-// below tells whether an import path is the library or a package below it.
+// below reports whether an import path is the library or one of its subpackages.
 func below(library, imported string) bool {
 	return imported == library || strings.HasPrefix(imported, strings.TrimSuffix(library, "/")+"/")
 }

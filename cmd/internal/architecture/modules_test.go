@@ -11,8 +11,8 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// together are the module files whose programs are compiled on one machine, one after the other. Older versions of
-// Kubernetes and etcd, and tools that share little with them, keep what they were made with.
+// together lists the module files that are built on the same machine and so share a build cache. Older Kubernetes and etcd versions, and
+// tools with few common dependencies, keep their own requirements.
 func together() []string {
 	const components = "cmd/sandbox/components/"
 	return []string{
@@ -21,7 +21,7 @@ func together() []string {
 	}
 }
 
-// required reads what a module of the repository requires, directly or not.
+// required returns a module's direct and indirect requirements, with replacements applied.
 func required(t *testing.T, name string) []module.Version {
 	t.Helper()
 	file := filepath.Join(repository, name)
@@ -46,8 +46,7 @@ func required(t *testing.T, name string) []module.Version {
 	return versions
 }
 
-// A package of another version is another package to compile: one module out of step, and all of Kubernetes' client
-// is compiled twice, which is minutes for whoever builds both for the first time.
+// One mismatched version causes all of client-go to be compiled twice, which adds minutes to a first build.
 func TestModulesAskForTheSameVersions(t *testing.T) {
 	type first struct{ version, file string }
 	seen := map[string]first{}

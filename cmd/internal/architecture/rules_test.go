@@ -7,19 +7,18 @@ import (
 	"strings"
 )
 
-// source is what the rules look at in one file of the product (tests are free to import what they need).
+// source holds the facts about one Go file that the rules check.
 type source struct {
 	file    string   // slash-separated, relative to the repository
 	imports []string // import paths
-	uses    []string // names used of imported packages, as "import path.Name"
-	words   []string // its own names and the text in it, without comments
-	wide    []int    // the lines that are wider than the limit
+	uses    []string // as "importpath.Name"
+	words   []string // identifiers and literals
+	wide    []int    // numbers of the lines that exceed maxColumns
 }
 
-// pkg is the package of a file, relative to the module.
 func (s source) pkg() string { return path.Dir(s.file) }
 
-// violations gives every breach of the rules in the files, one a line, sorted.
+// violations returns a sorted message for each violation of the layer rules.
 func violations(sources []source) []string {
 	var found []string
 	for _, s := range sources {
@@ -43,7 +42,7 @@ func violations(sources []source) []string {
 	return slices.Compact(found)
 }
 
-// forbiddenImport gives what is wrong with one import of a file in the given layer.
+// forbiddenImport returns the violations of one import in a file of the given layer.
 func forbiddenImport(s source, row layer, imported string) []string {
 	var found []string
 	if own, ok := strings.CutPrefix(imported, modulePath+"/"); ok {
@@ -59,7 +58,7 @@ func forbiddenImport(s source, row layer, imported string) []string {
 	return found
 }
 
-// forbiddenOwn says why a file may not import another package of this repository; empty if it may.
+// forbiddenOwn returns why a file may not import another package of this module, or "" if it may.
 func forbiddenOwn(s source, row layer, own string) string {
 	target, ok := layerOf(layers(), own)
 	switch {
@@ -75,7 +74,7 @@ func forbiddenOwn(s source, row layer, own string) string {
 	return fmt.Sprintf("imports point down, and here only to %v", row.imports)
 }
 
-// buildings gives the adapters that a file builds though it is not the one that wires them.
+// buildings reports adapter constructors that are used outside wiringFiles.
 func buildings(s source) []string {
 	if matchesAny(wiring(), s.file) {
 		return nil
@@ -92,13 +91,13 @@ func buildings(s source) []string {
 	return found
 }
 
-// split parts "import path.Name".
+// split splits "importpath.Name".
 func split(use string) (imported, name string) {
 	dot := strings.LastIndexByte(use, '.')
 	return use[:dot], use[dot+1:]
 }
 
-// impurities gives what a file of a pure package may not import or use.
+// impurities reports imports and symbols that are forbidden in a pure package.
 func impurities(s source) []string {
 	var found []string
 	for _, imported := range s.imports {

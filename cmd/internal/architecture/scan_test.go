@@ -13,15 +13,15 @@ import (
 	"strings"
 )
 
-// skipped tells whether a directory holds no source of ours: what git or Go ignore.
+// skipped reports whether git or the go command ignores a directory.
 func skipped(dir string) bool {
 	name := path.Base(dir)
 	return dir != "." && (strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata" || name == "bin" ||
 		name == "vendor")
 }
 
-// scan reads every Go file below root for which keep holds. Nested modules are read too.
-// It parses and does not compile: it sees every platform's files, and a tree that does not build.
+// scan parses every Go file below root that keep accepts, including those of nested modules. It does not compile them, so it covers all
+// platforms and works on a tree that does not build.
 func scan(root fs.FS, keep func(file string) bool) ([]source, error) {
 	var sources []source
 	err := fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
@@ -43,7 +43,6 @@ func scan(root fs.FS, keep func(file string) bool) ([]source, error) {
 	return sources, err
 }
 
-// read gives what the rules need of one file.
 func read(root fs.FS, file string) (source, error) {
 	data, err := fs.ReadFile(root, file)
 	if err != nil {
@@ -55,7 +54,7 @@ func read(root fs.FS, file string) (source, error) {
 		return source{}, err
 	}
 	s := source{file: file}
-	named := map[string]string{} // the name in this file → import path
+	named := map[string]string{} // local name → import path
 	for _, spec := range parsed.Imports {
 		imported, err := strconv.Unquote(spec.Path.Value)
 		if err != nil {
@@ -70,8 +69,8 @@ func read(root fs.FS, file string) (source, error) {
 	return s, nil
 }
 
-// localName is how a file calls an import. The last element of the path is right for the standard
-// library, whose names alone are looked up. A dot import hides its uses and counts as using all.
+// localName returns the name by which a file refers to an import. It assumes that the package name is the last path element, which holds
+// for the packages whose symbols are checked. Symbols of a dot import are not detected.
 func localName(spec *ast.ImportSpec, imported string) string {
 	if spec.Name != nil {
 		return spec.Name.Name
@@ -79,7 +78,6 @@ func localName(spec *ast.ImportSpec, imported string) string {
 	return path.Base(imported)
 }
 
-// uses gives the names that a file uses of its imports.
 func uses(file *ast.File, named map[string]string) []string {
 	var found []string
 	ast.Inspect(file, func(node ast.Node) bool {
@@ -96,7 +94,6 @@ func uses(file *ast.File, named map[string]string) []string {
 	return slices.Compact(found)
 }
 
-// words gives the names and the text in a file.
 func words(file *ast.File) []string {
 	var found []string
 	ast.Inspect(file, func(node ast.Node) bool {

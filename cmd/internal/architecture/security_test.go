@@ -11,7 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Each row of the table in SECURITY.md names the tests that try it.
+// Each row of the table in SECURITY.md names the tests that cover it.
 func TestSecurityIsTried(t *testing.T) {
 	t.Parallel()
 	root := os.DirFS("../../..")

@@ -2,8 +2,7 @@ package architecture
 
 import "testing"
 
-// What the product is built of decides how long whoever begins with it waits: with cold caches all of it is compiled first.
-// These packages bring dozens of others along, for little that the product needs of them.
+// These packages pull in dozens of others for little benefit, which slows down every build with a cold cache.
 func TestTheProductLeavesHeavyPackagesOut(t *testing.T) {
 	listed := goList(t, "-deps", "-json=ImportPath,Imports", "./cmd/quorate")
 	for _, p := range listed {
@@ -23,8 +22,8 @@ func TestTheProductLeavesHeavyPackagesOut(t *testing.T) {
 	}
 }
 
-// Where anything calls methods by names that it learns while it runs, as text/template does, the linker keeps every method of every
-// type: a binary of 60 MB in place of 42.
+// Calling methods by name through reflection, as text/template does, makes the linker keep every method of every type. The binary would
+// grow from 42 MB to 60 MB.
 func TestTheProductCallsNoMethodByItsName(t *testing.T) {
 	for _, s := range product(t) {
 		if row, _ := layerOf(layers(), s.pkg()); row.kind == support {

@@ -9,10 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// maxColumns is how wide a line may be, with a tab as four columns. Text between backquotes is as wide as it has to be.
+// maxColumns is the maximum line width, with a tab counted as four columns. Raw string literals are exempt.
 const maxColumns = 140
 
-// wide gives the numbers of the lines that are wider.
 func wide(places *token.FileSet, file *ast.File, data []byte) []int {
 	quoted := map[int]bool{}
 	ast.Inspect(file, func(node ast.Node) bool {

@@ -15,18 +15,18 @@ import (
 	"time"
 )
 
-// clusters are those of the sandbox, in rollout order, with their regions.
+// clusters lists the sandbox's clusters in rollout order.
 var clusters = []struct{ name, region string }{ //nolint:gochecknoglobals // constant
 	{"usw1", "us-west1"}, {"use1", "us-east1"}, {"euw1", "europe-west1"},
 }
 
-// bench is one run: a sandbox and what drives it.
+// bench is one benchmark run with its sandbox.
 type bench struct {
 	options
-	dir        string // for files
-	name       string // the sandbox's
+	dir        string // temporary directory
+	name       string
 	kubectl    string
-	kubeconfig string // of the sandbox; empty until it is up
+	kubeconfig string // empty until the sandbox is started
 	narration  io.Writer
 }
 
@@ -40,7 +40,7 @@ func newBench(ctx context.Context, o options, dir string, narration io.Writer) (
 	return b, err
 }
 
-// up starts the sandbox, once.
+// up starts the sandbox unless it is already running.
 func (b *bench) up(ctx context.Context) error {
 	if b.kubeconfig != "" {
 		return nil
@@ -50,7 +50,7 @@ func (b *bench) up(ctx context.Context) error {
 	for _, c := range clusters {
 		args = append(args, "--cluster", c.name+"="+c.region)
 	}
-	b.kubeconfig = "starting" // so that down ends what there is of it
+	b.kubeconfig = "starting" // so that stopSandbox cleans up after a partial start
 	if _, err := b.exec(ctx, b.sandbox, args...); err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (b *bench) up(ctx context.Context) error {
 	return err
 }
 
-// down ends the sandbox, also when the run was interrupted.
+// down stops the sandbox, even if the run was interrupted.
 func (b *bench) down() error {
 	if b.kubeconfig == "" {
 		return nil
@@ -70,15 +70,14 @@ func (b *bench) down() error {
 	return err
 }
 
-// finished is how a program ended.
 type finished struct {
 	stdout string
 	wall   time.Duration
-	memory int64 // peak, bytes
+	memory int64 // bytes
 	code   int
 }
 
-// exec runs a program to its end. One that fails is an error with its standard error.
+// exec runs a program to completion. A non-zero exit code is an error that includes the program's output.
 func (b *bench) exec(ctx context.Context, program string, args ...string) (finished, error) {
 	f, stderr, err := b.try(ctx, program, args...)
 	if err == nil && f.code != 0 {
@@ -87,7 +86,7 @@ func (b *bench) exec(ctx context.Context, program string, args ...string) (finis
 	return f, err
 }
 
-// try runs a program to its end, whatever its exit code.
+// try runs a program to completion and accepts any exit code.
 func (b *bench) try(ctx context.Context, program string, args ...string) (f finished, stderr string, err error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+b.kubeconfig, "XDG_STATE_HOME="+filepath.Join(b.dir, "state"), "NO_COLOR=1")
@@ -104,20 +103,20 @@ func (b *bench) try(ctx context.Context, program string, args ...string) (f fini
 	if cmd.ProcessState != nil {
 		f.code = cmd.ProcessState.ExitCode()
 		if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-			const kibibyte = 1024 // Linux counts in these
+			const kibibyte = 1024 // Linux reports Maxrss in KiB
 			f.memory = usage.Maxrss * kibibyte
 		}
 	}
 	return f, errs.String(), err
 }
 
-// write puts a file into the run's directory.
+// write writes a file in the run's directory and returns its path.
 func (b *bench) write(name, text string) (string, error) {
 	file := filepath.Join(b.dir, name)
 	return file, os.WriteFile(file, []byte(text), 0o600)
 }
 
-// repeat measures something several times and gives the durations, shortest first.
+// repeat returns the durations of several measurements, shortest first.
 func repeat(times int, measure func() (time.Duration, error)) ([]time.Duration, error) {
 	var all []time.Duration
 	for range times {
@@ -131,10 +130,9 @@ func repeat(times int, measure func() (time.Duration, error)) ([]time.Duration, 
 	return all, nil
 }
 
-// median is the middle of sorted durations.
 func median(sorted []time.Duration) time.Duration { return sorted[len(sorted)/2] }
 
-// inTurn measures two things in turn, so that what else the machine does falls on both, and gives the medians.
+// inTurn alternates two measurements, so that background load affects both equally, and returns their medians.
 func inTurn(times int, one, other func() (time.Duration, error)) (first, second time.Duration, err error) {
 	var a, c []time.Duration
 	for range times {

@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// builds measures, for ever more clusters, rendering and building all overlays against building each by
-// kustomize in this process, and some by kubectl. All bytes must be the same.
+// builds compares rendering and building all overlays with in-process kustomize and with kubectl, for increasing numbers of clusters. The
+// outputs must be identical.
 func builds(ctx context.Context, b *bench) ([]row, error) {
 	var rows []row
 	for _, n := range []int{3, 30, 200} {
@@ -65,13 +65,12 @@ func buildsOf(ctx context.Context, b *bench, n int) (row, error) {
 	}, nil
 }
 
-// made is a rendering with all that was built of it.
 type made struct {
 	rendering kustomize.Rendering
 	built     []build.Built
 }
 
-// makeAll goes from a topology's text to the objects of every cluster, as every command does.
+// makeAll turns a topology's text into the objects of every cluster, as every command does.
 func makeAll(text string) (made, error) {
 	t, problems := regions.Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
@@ -96,8 +95,7 @@ func makeAll(text string) (made, error) {
 	return m, err
 }
 
-// sameByKustomize builds each overlay by kustomize alone, given its own files and the base, and gives the
-// mean time of one.
+// sameByKustomize builds each overlay separately with kustomize, checks that the output matches, and returns the mean time.
 func sameByKustomize(m made) (time.Duration, error) {
 	base := below(m.rendering.Files, "base")
 	var took time.Duration
@@ -120,7 +118,6 @@ func sameByKustomize(m made) (time.Duration, error) {
 	return took / time.Duration(len(m.built)), nil
 }
 
-// below are the files in a directory.
 func below(files map[string][]byte, dir string) map[string][]byte {
 	out := map[string][]byte{}
 	for name, data := range files {
@@ -131,7 +128,7 @@ func below(files map[string][]byte, dir string) map[string][]byte {
 	return out
 }
 
-// sameByKubectl builds some of the overlays by kubectl, from disk, and gives the median time of one.
+// sameByKubectl builds a sample of the overlays with kubectl, checks that the output matches, and returns the median time.
 func (b *bench) sameByKubectl(ctx context.Context, m made, name string) (time.Duration, error) {
 	const most = 10
 	root := filepath.Join(b.dir, name)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// way is a TCP forwarder on loopback behind which a server is far away: whatever is sent arrives half a round
-// trip later, in order, however much of it there is; and a new connection takes a round trip.
+// way is a loopback TCP proxy that simulates a distant server. Data arrives half a round trip later, in order and without a bandwidth
+// limit, and a new connection costs one round trip.
 type way struct {
 	target    string
 	roundTrip time.Duration
@@ -16,7 +16,6 @@ type way struct {
 	done      sync.WaitGroup
 }
 
-// newWay begins to forward; close ends it.
 func newWay(ctx context.Context, target string, roundTrip time.Duration) (*way, error) {
 	var config net.ListenConfig
 	listener, err := config.Listen(ctx, "tcp", "127.0.0.1:0")
@@ -30,7 +29,7 @@ func newWay(ctx context.Context, target string, roundTrip time.Duration) (*way, 
 
 func (w *way) address() string { return w.listener.Addr().String() }
 
-// close ends the forwarder; connections end with their ends.
+// close stops accepting connections. Open connections last until either side closes them.
 func (w *way) close() {
 	_ = w.listener.Close()
 	w.done.Wait()
@@ -53,18 +52,17 @@ func (w *way) forward(ctx context.Context, near net.Conn) {
 		_ = near.Close()
 		return
 	}
-	// The caller's connect was answered by this machine at once: its round trip is added to what it sends first.
+	// The client's handshake completed locally without delay, so add that round trip to its first data.
 	go carry(far, near, w.roundTrip, w.roundTrip/2)
 	carry(near, far, 0, w.roundTrip/2)
 }
 
-// parcel is what was sent together.
 type parcel struct {
 	data []byte
 	due  time.Time
 }
 
-// carry delivers what it reads after a delay, and everything not before the first delay is over.
+// carry delivers each chunk after delay. Data that is read during initialDelay is treated as if it was read at its end.
 func carry(to, from net.Conn, first, delay time.Duration) {
 	const size, most = 64 << 10, 4096
 	parcels := make(chan parcel, most)
@@ -94,6 +92,6 @@ func carry(to, from net.Conn, first, delay time.Duration) {
 	}
 	_ = to.Close()
 	_ = from.Close()
-	for range parcels { // lets the reader end
+	for range parcels { // unblocks the reader
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// In a bubble of synctest time passes only while everybody waits: delays are exact.
+// The fake clock of synctest makes the delays exact.
 func TestWhatIsCarriedArrivesLaterInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const first, delay = 100 * time.Millisecond, 50 * time.Millisecond

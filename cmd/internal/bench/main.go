@@ -1,9 +1,9 @@
-// Command bench measures what quorate promises about time and memory, in one run, beside the tools that
-// people have, and prints the ratios as a table. `make bench` runs it.
+// Command bench measures quorate's time and memory use, compares them with other tools in the same run, and prints a table. `make bench`
+// runs it. Start with allBenchmarks.
 //
-// It starts a sandbox of three real control planes, measures, and ends it. Of repeated measurements it takes the
-// median; of a cost that can only be made larger by whatever else the machine does (start-up, plans, memory), the least.
-// Nothing passes or fails here: tests count round trips, compare bytes, and do not measure time.
+// It starts a sandbox with three real control planes and stops it afterwards. It reports the median of repeated measurements, or the
+// minimum where background load can only add to the cost (start-up, plans, memory). It has no pass or fail thresholds: the tests count
+// round trips and compare bytes instead of measuring time.
 package main
 
 import (
@@ -19,14 +19,13 @@ import (
 	"time"
 )
 
-// options are what a run is told.
 type options struct {
-	quorate, sandbox string // binaries
-	record           string // the file to write the table to; empty: none
+	quorate, sandbox string // paths of the binaries
+	record           string // Markdown file for the results; optional
 	version          string
-	only             string // one row; empty: all
-	waits            string // names of waits, to be measured instead
-	modules          bool   // waits fetch modules as well
+	only             string // benchmark name; empty runs all
+	waits            string // if set, measure these build times instead
+	modules          bool   // build times include module downloads
 }
 
 func main() {
@@ -57,7 +56,6 @@ func main() {
 	}
 }
 
-// limit bounds the whole run.
 const limit = 15 * time.Minute
 
 func run(o options, out, narration io.Writer) (err error) {
@@ -72,7 +70,7 @@ func run(o options, out, narration io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // it is a temporary directory
+	defer func() { _ = os.RemoveAll(dir) }()
 	b, err := newBench(ctx, o, dir, narration)
 	if err != nil {
 		return err
@@ -101,7 +99,7 @@ func run(o options, out, narration io.Writer) (err error) {
 	return record(o.record, t, o.version, time.Now())
 }
 
-// measurement is one group of rows.
+// measurement produces one group of result rows.
 type measurement struct {
 	name, says string
 	measure    func(context.Context, *bench) ([]row, error)
@@ -120,7 +118,7 @@ func measurements() []measurement {
 	}
 }
 
-// absolute makes the binaries' paths independent of the working directory.
+// absolute makes the paths of the binaries absolute and checks that they exist.
 func (o *options) absolute() (err error) {
 	for _, binary := range []*string{&o.quorate, &o.sandbox} {
 		if *binary, err = filepath.Abs(*binary); err != nil {

@@ -17,18 +17,18 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// child is quorate's name server in a process of its own, as other name servers are. Its cluster's API server is played in the
-// same process, since no sandbox runs so many pods; what that holds is not counted.
+// child is quorate's DNS server in its own process, like the servers that it is compared with. It uses a fake API server, because no
+// sandbox can run this many pods. The fake's memory is not counted.
 type child struct {
 	server  *serve.Server
 	client  *fake.Clientset
 	address string
-	before  uint64 // octets of the heap before the server was there
-	moved   int    // how often a pod came back elsewhere
+	before  uint64 // heap bytes before the server started
+	moved   int
 }
 
-// serveNames serves until standard input ends. It says where once it answers for all replicas, and how much memory that
-// took; to each line of input a pod comes back elsewhere, and it says how long that took to be answered.
+// serveNames serves DNS until in is closed. When all replicas resolve, it prints its address and heap usage. For each input line, it
+// changes a pod's address and prints how long the DNS record took to update.
 func serveNames(ctx context.Context, replicas int, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -61,16 +61,15 @@ func serveNames(ctx context.Context, replicas int, in io.Reader, out io.Writer) 
 	return <-ended
 }
 
-// heap is what is in use after a collection.
 func heap() uint64 {
 	runtime.GC()
-	runtime.GC() // what the first one freed of pools and finalizers, too
+	runtime.GC() // the second cycle frees pools and finalized objects
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }
 
-// move has the first pod come back elsewhere, and waits for the answer that says so.
+// move gives the first pod a new address and returns the time until the server resolves it.
 func (c *child) move(ctx context.Context) (time.Duration, error) {
 	c.moved++
 	slice := namesSlice(0, perSlice, 0)
@@ -83,7 +82,7 @@ func (c *child) move(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// answers waits until the server answers a replica's name with an address: it is asked after each change of the zone.
+// answers waits until a replica's name resolves to the address. It queries after each change of the DNS zone.
 func (c *child) answers(ctx context.Context, replica int, address string) error {
 	want := netip.MustParseAddr(address)
 	for {

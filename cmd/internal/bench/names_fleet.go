@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The deployment of the rows about names: one cluster, with as many replicas as a row asks for.
+// The DNS benchmarks use one cluster with a variable number of replicas.
 const (
 	namesDeployment = "bank"
 	namesCluster    = "use1"
@@ -31,7 +31,7 @@ func namesTopology(replicas int) *regions.Topology {
 	}
 }
 
-// namesAddress is where a replica is; each generation of pods has addresses of its own.
+// namesAddress returns a replica's IP address, which differs for each generation of pods.
 func namesAddress(replica, generation int) string {
 	const octet = 250
 	return fmt.Sprintf("%d.%d.%d.%d", 10+generation, replica/octet/octet, replica/octet%octet, replica%octet+1)
@@ -53,10 +53,9 @@ func namesEndpoints(replicas, generation int) []dns.Endpoint {
 	return out
 }
 
-// perSlice is how many endpoints the controller of EndpointSlices puts into one.
+// perSlice is the default of the EndpointSlice controller.
 const perSlice = 100
 
-// namesSlices are the EndpointSlices of the pods, as the API server of the cluster has them.
 func namesSlices(replicas int) []runtime.Object {
 	var out []runtime.Object
 	for from := 0; from < replicas; from += perSlice {

@@ -19,16 +19,16 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 )
 
-// name server is a child that serves names.
+// nameServer controls a child process that runs runChildDNSServer.
 type nameServer struct {
 	command *exec.Cmd
 	in      io.WriteCloser
 	out     *bufio.Scanner
 	address string
-	heap    int64 // octets that serving took
+	heap    int64
 }
 
-// name server starts one, and waits until it answers.
+// nameServer starts the child process and waits until it serves all names.
 func (b *bench) nameServer(ctx context.Context, replicas int) (*nameServer, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -58,7 +58,7 @@ func (a *nameServer) line() string {
 	return a.out.Text()
 }
 
-// move is how long it took until the new address of a pod was answered.
+// move returns how long the server takes to resolve a pod's new address.
 func (a *nameServer) move() (took time.Duration, err error) {
 	if _, err = fmt.Fprintln(a.in); err == nil {
 		_, err = fmt.Sscan(a.line(), (*int64)(&took))
@@ -70,16 +70,16 @@ func (a *nameServer) end() error {
 	return errors.Join(a.in.Close(), a.command.Wait())
 }
 
-// The load: each server in turn, several times.
+// Parameters of the load test, which queries the servers in turn for several rounds.
 const (
 	servedNames  = 1000
 	loadRounds   = 3
-	loadFor      = "3"   // seconds
+	loadFor      = "3"
 	loadClients  = "8"   // sockets
-	loadInFlight = "100" // queries that wait for an answer
+	loadInFlight = "100" // outstanding queries
 )
 
-// load measures queries a second beside other name servers that answer for the same zone.
+// load compares quorate's queries per second with other DNS servers that serve the same zone.
 func load(ctx context.Context, b *bench) (_ []row, err error) {
 	queries, err := b.write("queries", queriesFor(servedNames))
 	if err != nil {
@@ -111,10 +111,10 @@ func load(ctx context.Context, b *bench) (_ []row, err error) {
 	return []row{loadRow(asked)}, nil
 }
 
-// target is a name server under load.
+// target is a DNS server under load.
 type target struct {
 	name, address string
-	rates         []float64 // queries a second
+	rates         []float64 // queries per second
 }
 
 func (t target) rate() float64 {
@@ -122,7 +122,7 @@ func (t target) rate() float64 {
 	return sorted[len(sorted)/2]
 }
 
-// loadRow compares the first with the others; the ratio is to CoreDNS, which is the second.
+// loadRow compares the first target with the others. The ratio is to the second, which is CoreDNS.
 func loadRow(asked []target) row {
 	var others []string
 	for _, t := range asked[1:] {
@@ -139,7 +139,6 @@ func thousands(rate float64) string {
 	return fmt.Sprintf("%.0f k", rate/thousand)
 }
 
-// launch starts a name server of others in the run's directory.
 func (b *bench) launch(ctx context.Context, kind servers.Kind, cfg servers.Config) (*servers.Server, error) {
 	if kind == servers.CoreDNS && os.Getenv(servers.CoreDNSVariable) == "" {
 		out, err := b.exec(ctx, b.sandbox, "build", "--containers", "--print-path")
@@ -162,10 +161,10 @@ func (b *bench) launch(ctx context.Context, kind servers.Kind, cfg servers.Confi
 	return server, nil
 }
 
-// nobody is how many queries, one in so many, are for a name that is not there.
+// nobody is the number of existing names per query for a nonexistent name.
 const nobody = 20
 
-// queriesFor asks for all names, and now and then for one that is not there.
+// queriesFor returns dnsperf's input: a query for every replica, and some for nonexistent names.
 func queriesFor(replicas int) string {
 	var text strings.Builder
 	for i := range replicas {
@@ -177,7 +176,6 @@ func queriesFor(replicas int) string {
 	return text.String()
 }
 
-// zoneLines are the same names in a zone file.
 func zoneLines(replicas int) []string {
 	lines := make([]string, replicas)
 	for i := range lines {
@@ -186,7 +184,7 @@ func zoneLines(replicas int) []string {
 	return lines
 }
 
-// perform puts a server under load.
+// perform puts a server under load and returns its queries per second.
 func (b *bench) perform(ctx context.Context, address, queries string) (float64, error) {
 	host, port, _ := strings.Cut(address, ":")
 	f, err := b.exec(ctx, "dnsperf", "-s", host, "-p", port, "-d", queries, "-l", loadFor, "-c", loadClients, "-q", loadInFlight)
@@ -196,11 +194,11 @@ func (b *bench) perform(ctx context.Context, address, queries string) (float64, 
 	return performed(f.stdout)
 }
 
-// performed reads dnsperf's report. Answers that are not those to the queries would make it worth nothing.
+// performed returns the queries per second. It fails if the response codes show that the server answered incorrectly.
 func performed(report string) (float64, error) {
 	codes := regexp.MustCompile(`Response codes: +NOERROR \d+ \((\d+)\.\d+%\), NXDOMAIN \d+ \((\d+)\.\d+%\)\s*\n`).FindStringSubmatch(report)
 	rate := regexp.MustCompile(`Queries per second: +([0-9.]+)`).FindStringSubmatch(report)
-	const found, missing = "95", "4" // percent: of 1,050 queries, 50 are for nobody
+	const found, missing = "95", "4" // percent: 50 of 1,050 queries are for nonexistent names
 	if codes == nil || rate == nil || codes[1] != found || codes[2] != missing {
 		return 0, fmt.Errorf("dnsperf reported unexpected response codes; expected %s %% NOERROR and %s %% NXDOMAIN:\n"+
 			"%s", found, missing, report)
@@ -208,7 +206,7 @@ func performed(report string) (float64, error) {
 	return strconv.ParseFloat(rate[1], 64)
 }
 
-// manyNames measures what a very large zone takes.
+// manyNames measures the memory use and update latency of a very large DNS zone.
 func manyNames(ctx context.Context, b *bench) ([]row, error) {
 	const replicas, times = 100_000, 9
 	a, err := b.nameServer(ctx, replicas)

@@ -15,10 +15,10 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// The names that are made, then all replaced, then taken away again.
+// updatedNames is the number of names that are created, updated and then deleted.
 const updatedNames = 2000
 
-// updates measures changes of names in BIND against nsupdate, which proves nothing of what it wrote.
+// updates compares quorate's updates to BIND with nsupdate, which does not verify its writes.
 func updates(ctx context.Context, b *bench) ([]row, error) {
 	steps, err := changes(updatedNames)
 	if err != nil {
@@ -44,7 +44,7 @@ func updates(ctx context.Context, b *bench) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	rate := func(d time.Duration) float64 { return 2 * updatedNames / d.Seconds() } // made and replaced
+	rate := func(d time.Duration) float64 { return 2 * updatedNames / d.Seconds() } // each name is created and updated
 	return []row{{
 		what: "DNS names updated per second in BIND, with verification", ours: fmt.Sprintf("%.0f", rate(we)),
 		against: fmt.Sprintf("nsupdate, %d names per message: %.0f", batch, rate(they)), ratio: fmt.Sprintf("%.2f", rate(we)/rate(they)),
@@ -61,14 +61,15 @@ func opened(primary *servers.Server) (*rfc2136.Publisher, error) {
 	return rfc2136.Open(rfc2136.Config{Server: primary.Address, Zone: namesZone, Key: k})
 }
 
-// changes are change sets that make the names, that replace their addresses, and that take them away.
+// changes returns three phases of change sets: create the names, change their addresses, and delete them.
 func changes(replicas int) ([][]dns.ChangeSet, error) {
 	var zone dns.Snapshot
 	var out [][]dns.ChangeSet
 	t := namesTopology(replicas)
 	for generation := range 2 {
 		wanted := dns.WantedOf(t, nil, namesEndpoints(replicas, generation), nil)
-		wanted.Sets = slices.DeleteFunc(wanted.Sets, func(s dns.RecordSet) bool { return len(s.Values) != 1 }) // not the sets of all
+		// skip names with several addresses
+		wanted.Sets = slices.DeleteFunc(wanted.Sets, func(s dns.RecordSet) bool { return len(s.Values) != 1 })
 		r, err := dns.Reconcile(wanted, zone, dns.Options{})
 		if err != nil {
 			return nil, err
@@ -87,7 +88,7 @@ func changes(replicas int) ([][]dns.ChangeSet, error) {
 	return append(out, undone(out[1])), nil
 }
 
-// undone takes away what change sets leave.
+// undone returns change sets that delete the records that sets write.
 func undone(sets []dns.ChangeSet) []dns.ChangeSet {
 	out := make([]dns.ChangeSet, len(sets))
 	for i, set := range sets {
@@ -101,7 +102,7 @@ func undone(sets []dns.ChangeSet) []dns.ChangeSet {
 	return out
 }
 
-// published carries out all steps; the last one, which cleans up, is not measured.
+// published applies all phases and returns their duration, excluding the final cleanup.
 func published(ctx context.Context, publisher *rfc2136.Publisher, steps [][]dns.ChangeSet) (took time.Duration, err error) {
 	for i, sets := range steps {
 		began := time.Now()
@@ -110,7 +111,7 @@ func published(ctx context.Context, publisher *rfc2136.Publisher, steps [][]dns.
 			took += time.Since(began)
 		}
 		for _, r := range results {
-			err = cmp.Or(err, r.Err) // the first one tells enough
+			err = cmp.Or(err, r.Err) // keep the first error
 		}
 		if err != nil {
 			return 0, err
@@ -119,7 +120,7 @@ func published(ctx context.Context, publisher *rfc2136.Publisher, steps [][]dns.
 	return took, nil
 }
 
-// bestBatch is how many names a message nsupdate is fastest with. More than 180 do not fit into one (64 KiB).
+// bestBatch returns the number of names per message at which nsupdate is fastest. At most 180 fit in 64 KiB.
 func (b *bench) bestBatch(ctx context.Context, primary *servers.Server, steps [][]dns.ChangeSet) (int, error) {
 	best, least := 0, time.Duration(0)
 	for _, batch := range []int{10, 20, 50, 100, 180} {
@@ -134,7 +135,7 @@ func (b *bench) bestBatch(ctx context.Context, primary *servers.Server, steps []
 	return best, nil
 }
 
-// nsupdated has nsupdate carry out the same steps, over TCP; the last one is not measured.
+// nsupdated applies all phases with nsupdate over TCP and returns their duration, excluding the final cleanup.
 func (b *bench) nsupdated(
 	ctx context.Context, primary *servers.Server, steps [][]dns.ChangeSet, batch int,
 ) (took time.Duration, err error) {
@@ -155,7 +156,6 @@ func (b *bench) nsupdated(
 	return took, os.Remove(fmt.Sprintf("%s/step-%d", b.dir, len(steps)-1))
 }
 
-// script is what nsupdate reads: the records that change sets make and take away.
 func script(host, port string, sets []dns.ChangeSet, batch int) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "server %s %s\nzone %s\n", host, port, namesZone)

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// plans measures a plan over many clusters that are far away. There are three control planes here: every cluster of
-// the topology is a namespace of one of them, with a context, a connection and a way to it of its own.
+// plans measures a plan for many distant clusters. Each cluster of the topology is a namespace in one of the three control planes, with
+// its own context, connection and latency proxy.
 func plans(ctx context.Context, b *bench) ([]row, error) {
 	if err := b.up(ctx); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func plansOver(ctx context.Context, b *bench, n int) ([]row, error) {
 	return rows, nil
 }
 
-// makeNamespaces makes them in every control plane, so that the dry runs are real ones.
+// makeNamespaces creates the namespaces in every control plane, so that the server-side dry runs take place.
 func (b *bench) makeNamespaces(ctx context.Context, n int, name func(int) string) error {
 	var text strings.Builder
 	for i := 0; i < n; i += len(clusters) {
@@ -76,8 +76,7 @@ func (b *bench) makeNamespaces(ctx context.Context, n int, name func(int) string
 	return nil
 }
 
-// planNearAndFar gives the least time of a plan over n ways without a length and with one, measured in turn, and the
-// least memory.
+// planNearAndFar alternates plans without and with latency, and returns the best time of each and the lowest peak memory.
 func (b *bench) planNearAndFar(ctx context.Context, n int, file string) (near, far time.Duration, memory int64, err error) {
 	least := []time.Duration{0, 0}
 	var kubeconfigs []string
@@ -107,7 +106,7 @@ func (b *bench) planNearAndFar(ctx context.Context, n int, file string) (near, f
 	return least[0], least[1], memory, nil
 }
 
-// farAway writes a kubeconfig whose contexts c0 … lead to the sandbox's clusters in turn, each over a way of its own.
+// farAway writes a kubeconfig with n contexts, assigned round-robin to the sandbox's clusters, each through its own proxy.
 func (b *bench) farAway(ctx context.Context, n int, length time.Duration) (file string, end func(), err error) {
 	source, err := os.ReadFile(b.kubeconfig)
 	if err != nil {
@@ -149,7 +148,7 @@ func (b *bench) farAway(ctx context.Context, n int, length time.Duration) (file 
 	return file, end, err
 }
 
-// moved makes a cluster's entry lead over a new way to where it led.
+// moved starts a proxy to a kubeconfig cluster's server and points the entry at it.
 func moved(ctx context.Context, cluster map[string]any, length time.Duration) (*way, error) {
 	server, err := url.Parse(fmt.Sprint(cluster["server"]))
 	if err != nil {
@@ -166,7 +165,6 @@ func moved(ctx context.Context, cluster map[string]any, length time.Duration) (*
 	return w, nil
 }
 
-// kubeconfig is as much of one as is needed here.
 type kubeconfig struct {
 	APIVersion string  `json:"apiVersion"`
 	Kind       string  `json:"kind"`
@@ -177,7 +175,7 @@ type kubeconfig struct {
 
 type entry map[string]any
 
-// at gives a copy of the cluster that a context names, and the name of its user.
+// at returns a copy of a context's cluster, and the name of its user.
 func (k kubeconfig) at(context string) (cluster map[string]any, user any, err error) {
 	for _, c := range k.Contexts {
 		if c["name"] != context {

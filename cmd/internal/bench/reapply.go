@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// reapply measures an apply that finds nothing to do against kubectl's of the same overlays, one cluster after the
-// other. Each has a deployment of its own, so that neither takes the other's fields.
+// reapply compares a no-op apply with a sequential kubectl apply of the same overlays. Each tool has its own deployment, to avoid field
+// ownership conflicts.
 func reapply(ctx context.Context, b *bench) ([]row, error) {
 	if err := b.up(ctx); err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func reapply(ctx context.Context, b *bench) ([]row, error) {
 		}
 		return took, nil
 	}
-	if _, _, err := inTurn(2, apply, kubectl); err != nil { // installs, and warms
+	if _, _, err := inTurn(2, apply, kubectl); err != nil { // install and warm up
 		return nil, err
 	}
 	const times = 9

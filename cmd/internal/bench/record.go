@@ -7,20 +7,19 @@ import (
 	"time"
 )
 
-// A run writes its figures between two lines of the page, in place of those that stand there.
+// A run replaces the text between these two lines of the Markdown page.
 const (
 	tableBegins = "<!-- table: written by make bench RECORD=1 -->"
 	tableEnds   = "<!-- end of table -->"
 )
 
-// record puts the table into the page.
 func record(file string, t table, version string, now time.Time) error {
 	return rewrite(file, tableBegins, tableEnds, func(string) string {
 		return "Version " + version + ", " + now.UTC().Format(time.DateOnly) + ". " + t.text()
 	})
 }
 
-// rewrite gives the part of a page that is between two lines another text, made of the present one.
+// rewrite replaces the text between two marker lines with the result of change.
 func rewrite(file, begins, ends string, change func(string) string) error {
 	page, err := os.ReadFile(file)
 	if err != nil {

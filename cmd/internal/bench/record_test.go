@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// page copies a page in docs, which must be one that runs can be recorded in.
+// page copies a real page from docs, so that the tests also check its markers.
 func page(t *testing.T, name string) (file string, text func() string) {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join("../../../docs", name))
@@ -131,7 +131,6 @@ func TestAWatchTellsWhenAPodBecameReady(t *testing.T) {
 	}
 }
 
-// interrupter interrupts as soon as it is written to.
 type interrupter func()
 
 func (i interrupter) Write(p []byte) (int, error) {
@@ -147,7 +146,7 @@ func TestAnInterruptEndsAllThatAWaitStarted(t *testing.T) {
 	}
 }
 
-// A command that ran to its end and failed has a time; one that could not run has none.
+// A command that exits with an error has a duration; one that cannot start has none.
 func TestAFailedWaitIsMeasured(t *testing.T) {
 	for command, lines := range map[string]int{"echo == step; exit 2": 1, "": 0} {
 		w := wait{what: "x", when: "warm cache", command: []string{"sh", "-c", command}}

@@ -17,20 +17,19 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// What a rollout waits for besides its pods, in the topology of this measurement.
+// The waits that the benchmark's topology configures.
 const (
 	soak         = 3 * time.Second
 	gateInterval = 3 * time.Second
 )
 
-// rolloutTime measures an update of nine replicas against its critical path: the pods' starts, as a watch that is
-// not quorate's saw them, from the acknowledged write to Ready; the soaks; the intervals of the gates. Replicas
-// go one at a time, so that all of these follow one another.
+// rolloutTime compares an update of nine replicas with its critical path. Replicas restart one at a time, so that path is the sum of the
+// soak periods, the health check intervals and each pod's time from the acknowledged write to Ready, as observed by an independent watch.
 func rolloutTime(ctx context.Context, b *bench) ([]row, error) {
 	if err := b.up(ctx); err != nil {
 		return nil, err
 	}
-	// The played database would take its time to replicate again; nobody but it knows how long it took.
+	// Disable the simulated re-replication delay, which cannot be observed from outside.
 	if _, err := b.exec(ctx, b.sandbox, "db", "set", "--name", b.name, "--under-replicated-for", "0s"); err != nil {
 		return nil, err
 	}
@@ -60,7 +59,7 @@ func rolloutTime(ctx context.Context, b *bench) ([]row, error) {
 	}}, nil
 }
 
-// turn applies the deployment with an image and gives what the run said and wrote down.
+// turn applies the deployment with an image tag, and returns the run's events and journal.
 func (b *bench) turn(ctx context.Context, image, pace string) ([]rollout.Event, []journal.Entry, error) {
 	file, err := b.write("turn.yaml", three("turn", image, pace).topology())
 	if err != nil {
@@ -74,7 +73,7 @@ func (b *bench) turn(ctx context.Context, image, pace string) ([]rollout.Event, 
 	for line := range strings.Lines(f.stdout) {
 		var e rollout.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil || e.Time.IsZero() {
-			continue // the plan's line
+			continue // the line with the plan
 		}
 		events = append(events, e)
 	}
@@ -90,7 +89,6 @@ func (b *bench) turn(ctx context.Context, image, pace string) ([]rollout.Event, 
 	return events, entries, joined(err, last.Close())
 }
 
-// joined is the first of two errors.
 func joined(a, b error) error {
 	if a != nil {
 		return a
@@ -98,8 +96,8 @@ func joined(a, b error) error {
 	return b
 }
 
-// criticalPath gives how long a run took, and how long it would have, had it done nothing but wait for what it
-// must. ready tells when the newest pod of cluster/name became ready, after an instant.
+// criticalPath returns a run's duration, and the sum of its unavoidable waits. ready returns the first time after the given one at which
+// the pod cluster/name became ready.
 func criticalPath(
 	events []rollout.Event, entries []journal.Entry, ready func(replica string, after time.Time) (time.Time, bool),
 ) (wall, path time.Duration, err error) {
@@ -134,14 +132,14 @@ func criticalPath(
 	return wall, path, nil
 }
 
-// podWatch is when pods became ready, by kubectl's watches.
+// podWatch records when pods become ready, using kubectl watches.
 type podWatch struct {
 	mu    sync.Mutex
-	times map[string][]time.Time // cluster/pod → each time a watch said that a pod of the name is ready and was not before
+	times map[string][]time.Time // cluster/pod → each transition to Ready
 	ended sync.WaitGroup
 }
 
-// watchPods begins to watch a namespace in every cluster, until ctx ends.
+// watchPods watches a namespace in every cluster until ctx is done.
 func (b *bench) watchPods(ctx context.Context, namespace string) (*podWatch, error) {
 	w := &podWatch{times: map[string][]time.Time{}}
 	const columns = `{.metadata.name} {.metadata.uid} {.metadata.deletionTimestamp}/{.status.conditions[?(@.type=="Ready")].status}{"\n"}`
@@ -160,13 +158,13 @@ func (b *bench) watchPods(ctx context.Context, namespace string) (*podWatch, err
 			for lines := bufio.NewScanner(out); lines.Scan(); {
 				w.line(c.name, lines.Text(), ready)
 			}
-			_ = cmd.Wait() // it was ended
+			_ = cmd.Wait() // killed by ctx
 		})
 	}
 	return w, nil
 }
 
-// line takes one line of a watch: name, UID, and "/True" where the pod is ready and nobody deletes it.
+// line parses a pod's name, UID and status. The status is "/True" if the pod is ready and not terminating.
 func (w *podWatch) line(cluster, text string, ready map[string]bool) {
 	fields := strings.Fields(text)
 	const wanted = 3

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// startUp measures the whole process of `quorate version`.
+// startUp measures the process `quorate version` from start to exit.
 func startUp(ctx context.Context, b *bench) ([]row, error) {
 	const times = 20
 	var memory int64

@@ -10,19 +10,16 @@ import (
 	"unicode/utf8"
 )
 
-// row is one line of the table.
 type row struct {
 	what, ours, against, ratio string
 	aim                        string
 }
 
-// table is the outcome of a run.
 type table struct {
 	machine string
 	rows    []row
 }
 
-// text is the table in Markdown, its columns aligned.
 func (t table) text() string {
 	cells := [][]string{{"Benchmark", "quorate", "Baseline", "Ratio", "Target"}}
 	for _, r := range t.rows {
@@ -31,7 +28,7 @@ func (t table) text() string {
 	return "Machine: " + t.machine + ".\n\n" + aligned(cells)
 }
 
-// aligned writes a Markdown table; the first row is its head.
+// aligned formats cells with aligned columns. The first row is the header.
 func aligned(cells [][]string) string {
 	widths := make([]int, len(cells[0]))
 	for _, row := range cells {
@@ -72,12 +69,11 @@ func megabytes(bytes int64) string {
 	return fmt.Sprintf("%.0f MB", float64(bytes)/mega)
 }
 
-// ratio is the share of ours in theirs.
 func ratio(ours, theirs time.Duration) string {
 	return fmt.Sprintf("%.3f", ours.Seconds()/theirs.Seconds())
 }
 
-// machine describes the machine by its cores and memory.
+// machine returns the number of cores and the memory size.
 func machine() string {
 	text := fmt.Sprintf("%d cores", runtime.NumCPU())
 	if kib := field("/proc/meminfo", "MemTotal:"); kib > 0 {
@@ -87,7 +83,7 @@ func machine() string {
 	return text
 }
 
-// loadAverage is the suffix that build times add to the machine's description. It is empty if the load cannot be read.
+// loadAverage returns a suffix for the machine's description, or "" if the load cannot be read.
 func loadAverage() string {
 	data, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
@@ -97,7 +93,7 @@ func loadAverage() string {
 	return ", load average before the run " + load
 }
 
-// field reads a number behind a label in a file of /proc; 0 where there is none.
+// field returns the number after a label in a /proc file, or 0 if there is none.
 func field(file, label string) float64 {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -105,7 +101,7 @@ func field(file, label string) float64 {
 	}
 	_, rest, _ := strings.Cut(string(data), label)
 	if words := strings.Fields(rest); len(words) > 0 {
-		number, _ := strconv.ParseFloat(words[0], 64) // 0 where it is none
+		number, _ := strconv.ParseFloat(words[0], 64) // 0 on error
 		return number
 	}
 	return 0

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// shape is what differs between the topologies of the measurements.
+// shape holds the values that differ between the benchmarks' topologies.
 type shape struct {
 	name, image string
 	survive     string
-	rollout     string // more of spec.rollout
+	rollout     string // additional spec.rollout fields
 	regions     []string
 }
 
-// topology writes a CockroachDB deployment.
+// topology returns the topology of a CockroachDB deployment.
 func (s shape) topology() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `apiVersion: quorate.dev/v1alpha1
@@ -33,7 +33,7 @@ spec:
 	return b.String()
 }
 
-// three is one deployment over the clusters of the sandbox.
+// three spans the sandbox's clusters.
 func three(name, image, rollout string) shape {
 	s := shape{name: name, image: image, survive: "{failure: region, voters: 5}", rollout: rollout}
 	for _, c := range clusters {
@@ -43,7 +43,7 @@ func three(name, image, rollout string) shape {
 	return s
 }
 
-// many is a deployment over n clusters, each in the namespace that a function of its number gives.
+// many has n clusters. namespace maps a cluster's index to its namespace.
 func many(name string, n int, namespace func(int) string) shape {
 	s := shape{name: name, image: "v25.4.1", survive: "{failure: none}"}
 	for i := range n {

@@ -18,16 +18,15 @@ import (
 	"time"
 )
 
-// A wait is one of the project's own commands, run in a new clone, for which a person or CI waits.
+// wait is a development or CI command that is timed in a fresh clone.
 type wait struct {
-	what, when string   // the first cells of its line: no other line has both
-	command    []string // what is timed
-	after      []string // what puts the machine in order again; not timed
-	changed    string   // a package of the clone that is changed before
+	what, when string // the first two cells, which identify the table row
+	command    []string
+	after      []string // not timed
+	changed    string   // package to modify before the command runs
 }
 
-// waits are the commands by the name that `make bench-build WHAT=…` knows them by. Those of one name run one after
-// the other with the same caches, which are empty before the first.
+// waits returns the group of scenarios that `make bench-build WHAT=name` selects. They run in order and share caches, which start empty.
 func waits(name string) []wait {
 	demo, down, test, ci := []string{"make", "demo"}, []string{"make", "demo-down"}, []string{"make", "test"}, []string{".ci/run"}
 	switch name {
@@ -49,7 +48,7 @@ func waits(name string) []wait {
 	return nil
 }
 
-// measureWaits measures each name's commands and keeps each line as soon as it is known, since all of them take hours.
+// measureWaits records each result immediately, because all scenarios together take hours.
 func measureWaits(o options, _, narration io.Writer) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -71,7 +70,7 @@ func (o options) wait(ctx context.Context, name string, narration io.Writer) (er
 	if err != nil {
 		return err
 	}
-	// Go's module cache cannot be written to, and so not be removed, before chmod.
+	// Go's module cache is read-only, so it needs chmod before removal.
 	defer func() { _ = exec.Command("sh", "-c", `chmod -R u+w "$0"; rm -rf "$0"`, dir).Run() }()
 	clone := filepath.Join(dir, "quorate")
 	if out, err := exec.CommandContext(ctx, "git", "clone", "--quiet", ".", clone).CombinedOutput(); err != nil {
@@ -83,7 +82,7 @@ func (o options) wait(ctx context.Context, name string, narration io.Writer) (er
 	if o.modules {
 		env = append(env, "GOMODCACHE="+filepath.Join(dir, "modules"))
 	}
-	var failed error // one test of thousands does not make the others' time worthless
+	var failed error // one failed test does not invalidate the timing
 	for _, w := range waits(name) {
 		fmt.Fprintf(narration, "bench: %s, %s\n", w.what, w.when)
 		if err := w.change(clone); err != nil {
@@ -91,7 +90,7 @@ func (o options) wait(ctx context.Context, name string, narration io.Writer) (er
 		}
 		before := machine() + loadAverage()
 		line, err := w.measure(ctx, clone, env, narration)
-		env = append(env, "TIMES=") // only the first is looked at more closely
+		env = append(env, "TIMES=") // only the first scenario is profiled
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s, %s: %w", w.what, w.when, err))
 		}
@@ -105,7 +104,7 @@ func (o options) wait(ctx context.Context, name string, narration io.Writer) (er
 	return failed
 }
 
-// change gives the package to be changed a file more. What it says is in every program that the package is in.
+// change adds a file to the package, which forces a rebuild of every binary that includes it.
 func (w wait) change(clone string) error {
 	if w.changed == "" {
 		return nil
@@ -115,11 +114,11 @@ func (w wait) change(clone string) error {
 	return os.WriteFile(filepath.Join(clone, w.changed, "changed.go"), []byte(text), 0o644) //nolint:gosec // others may read it
 }
 
-// measure runs the command and gives the cells of its line, also where it ran to its end and failed.
+// measure runs the command and returns its table cells, even if it exited with an error.
 func (w wait) measure(ctx context.Context, dir string, env []string, narration io.Writer) ([]string, error) {
 	cmd := exec.CommandContext(ctx, w.command[0], w.command[1:]...)
 	cmd.Dir, cmd.Env = dir, env
-	// A signal to make alone would leave its compilers at work.
+	// Signal the whole process group, or make's compilers would keep running.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	out, err := cmd.StdoutPipe()
@@ -151,7 +150,7 @@ func (w wait) measure(ctx context.Context, dir string, env []string, narration i
 	return []string{w.what, w.when, ended, whole(worked), steps}, err
 }
 
-// follow copies what a command says and gives its steps: each begins with a heading, and lasts until the next.
+// follow copies a command's output and returns the duration of each section, from one heading to the next.
 func follow(out io.Reader, narration io.Writer, since func() time.Duration) string {
 	var steps []string
 	name, from := "before the first heading", time.Duration(0)
@@ -175,10 +174,10 @@ func follow(out io.Reader, narration io.Writer, since func() time.Duration) stri
 	return strings.Join(steps, " · ")
 }
 
-// ended is how .ci/stages closes a step.
+// ended matches the line that .ci/stages prints after a stage.
 var ended = regexp.MustCompile(`: \d+s$`)
 
-// heading tells whether a line begins a step: "== name" of .ci/stages, or "── what" of a demo.
+// heading recognises "== name" from .ci/stages and "── name" from a demo.
 func heading(line string) (string, bool) {
 	for _, mark := range []string{"== ", "── "} {
 		if name, ok := strings.CutPrefix(line, mark); ok {
@@ -190,7 +189,7 @@ func heading(line string) (string, bool) {
 
 func whole(d time.Duration) string { return fmt.Sprintf("%.0f s", d.Seconds()) }
 
-// The table of waits is written a line at a time.
+// The table of build times is updated one row at a time.
 const (
 	waitsBegin = "<!-- table: written by make bench-build -->"
 	waitsEnd   = "<!-- end of that table -->"
@@ -200,7 +199,7 @@ var waitsHead = [...]string{ //nolint:gochecknoglobals // constant
 	"| Command | Scenario | Duration | CPU time | Steps | Version and machine |", "|---|---|---|---|---|---|",
 }
 
-// recordWait puts a line in place of the one for the same wait, or at the end.
+// recordWait replaces the row of the same scenario, or appends a new row.
 func recordWait(file string, line []string) error {
 	return rewrite(file, waitsBegin, waitsEnd, func(part string) string {
 		rows := strings.Split(strings.TrimSpace(part), "\n")

@@ -1,9 +1,8 @@
-// Package border keeps what a topology names within a border.
+// Package confinedfs confines reads of the files that a topology refers to. Start with [TopologyDirFS] and [ReferencedDirFS].
 //
-// A topology and the files that it names may be a proposal that nobody has approved yet, and what is built from them is
-// shown to whoever proposed it. So they are read within a border that the operating system enforces (os.Root): a link
-// cannot lead out of it, however it is written. The border is the git work tree that contains the topology. Without one it
-// is each directory that a file names by a path.
+// A topology and its files may come from an unreviewed pull request, whose author sees the build output. They are therefore read through
+// os.Root, so that no symlink can escape. The boundary is the git work tree that contains the topology or, without one, each directory
+// that is referenced by path.
 package border
 
 import (
@@ -14,8 +13,8 @@ import (
 	"strings"
 )
 
-// workTree returns the git work tree that contains a directory, which must be named without links; empty: there is none. A
-// work tree has .git at its top: a directory, or a file if it is a submodule or one of several work trees.
+// workTree returns the git work tree that contains dir, or "" if there is none. dir must have its symlinks resolved. The .git entry may
+// be a directory, or a file in a submodule or linked work tree.
 func workTree(dir string) string {
 	for {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
@@ -29,13 +28,13 @@ func workTree(dir string) string {
 	}
 }
 
-// within returns a path relative to a directory, slash-separated, and whether it stays inside. Both must be named without links.
+// within returns name relative to dir, slash-separated, and whether it is inside dir. Both must have their symlinks resolved.
 func within(dir, name string) (string, bool) {
 	below, err := filepath.Rel(dir, name)
 	return filepath.ToSlash(below), err == nil && filepath.IsLocal(below)
 }
 
-// realPath returns an absolute path without links.
+// realPath returns an absolute path with all symlinks resolved.
 func realPath(name string) (string, error) {
 	real, err := filepath.EvalSymlinks(name)
 	if err != nil {
@@ -44,14 +43,14 @@ func realPath(name string) (string, error) {
 	return filepath.Abs(real)
 }
 
-// Outside says that something lies outside of the git work tree that contains the topology.
+// Outside reports a path outside the git work tree that contains the topology.
 type Outside struct{ Tree string }
 
-// Error tells which work tree it is.
+// Error implements error.
 func (e Outside) Error() string { return "resolves to a path outside the git work tree " + e.Tree }
 
-// borderOf returns the git work tree that contains the topology; empty: there is none. A topology that comes through a pipe
-// lies nowhere, so the working directory counts.
+// borderOf returns the git work tree that contains the topology, or "" if there is none. For a piped topology, it uses the working
+// directory.
 func borderOf(file string) (tree string, err error) {
 	home, err := realPath(filepath.Dir(file))
 	if err != nil {
@@ -64,15 +63,15 @@ func borderOf(file string) (tree string, err error) {
 	return workTree(here), err
 }
 
-// isPiped tells whether a file is a pipe, or something that a shell has opened: /dev/stdin and /dev/fd/3 may be regular files.
+// isPiped reports whether a file is a pipe or was opened by the shell. /dev/stdin and /dev/fd/3 can be regular files.
 func isPiped(file, home string) bool {
 	info, err := os.Stat(file)
 	opened := func(dir string) bool { return strings.HasPrefix(home+"/", dir) }
 	return err == nil && !info.Mode().IsRegular() || opened("/dev/") || opened("/proc/")
 }
 
-// Beside returns the directory of a topology, out of which nothing leads. It is an error if that directory lies outside of
-// the border, as /dev does if the topology comes through a pipe.
+// Beside returns a file system confined to the topology's directory. It fails if that directory is outside the work tree, as /dev is for
+// a piped topology.
 func Beside(file string) (fs.FS, error) {
 	beside := filepath.Dir(file)
 	if tree, err := borderOf(file); err == nil && tree != "" {
@@ -83,9 +82,8 @@ func Beside(file string) (fs.FS, error) {
 	return enclosure{beside, "."}, nil
 }
 
-// Ground returns the file system in which a directory that a topology file names may be read, and the directory's place
-// there. Links are followed first, so that a path such as ../../base means what it means to kustomize. The directories in
-// also may be read as well.
+// Ground returns a confined file system for a directory that the topology refers to, and the directory's path in it. It resolves symlinks
+// first, so that a path such as ../../base has the same meaning as in kustomize. allowedDirs are also readable.
 func Ground(file, named string, also []string) (fs.FS, string, error) {
 	tree, err := borderOf(file)
 	if err != nil {
@@ -102,14 +100,14 @@ func Ground(file, named string, also []string) (fs.FS, string, error) {
 	}
 	if err != nil {
 		beside := filepath.Dir(file)
-		home, _ := realPath(beside) // borderOf has found it
+		home, _ := realPath(beside) // already resolved by topologyWorkTree
 		plain, _ := filepath.Rel(beside, named)
 		return nil, "", unfound(tree, filepath.Join(home, plain))
 	}
 	return newGrounds(tree, also).place(real)
 }
 
-// unfound returns why a directory cannot be found from a work tree. If it is outside, the error does not tell whether it exists.
+// unfound explains why a directory cannot be resolved, without revealing whether a path outside the work tree exists.
 func unfound(tree, named string) error {
 	dir, inside := within(tree, named)
 	if !inside {

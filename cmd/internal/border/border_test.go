@@ -9,9 +9,9 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// What whole commands read within the border is tested with them, in cmd/internal/session.
+// The tests in cmd/internal/session cover the confinement of whole commands.
 
-// tree makes a work tree w and a file beside it, to which some links lead.
+// tree creates a work tree w, a file outside it, and symlinks to both.
 func tree(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.EvalSymlinks(t.TempDir())
@@ -33,7 +33,7 @@ func TestLinked(t *testing.T) {
 	dir := tree(t)
 	for file, refused := range map[string]bool{
 		"w/in": false, "w/stays": false, "w/stays too": false, "w/leaves": true, "to it": true, "free": false, "w/gone": true,
-		"w/none": false, // reading the file says what is wrong
+		"w/none": false, // reading the file reports the error
 	} {
 		assert.Equal(t, Linked(filepath.Join(dir, file), nil) != nil, refused, file)
 	}

@@ -10,18 +10,17 @@ import (
 	"strings"
 )
 
-// enclosure is a directory on disk out of which nothing leads. It is opened for each use, so that nobody has to close it.
+// enclosure is a directory that no path or symlink can escape. It is opened for each operation, so it needs no Close.
 type enclosure struct {
-	top   string // the border
-	below string // the directory in it, slash-separated
+	top   string // the confinement boundary
+	below string // slash-separated, relative to root
 }
 
-// errOfGit is the error of files that lie in a work tree, but are not part of it.
 var errOfGit = errors.New("is git metadata, which may contain passwords or tokens")
 
-// open opens the directory for one use of a file in it.
+// open opens the directory for one operation on name. It rejects invalid paths and git metadata.
 func (e enclosure) open(use, name string) (*os.Root, error) {
-	// git~1 is its short name on Windows
+	// git~1 is the short name of .git on Windows.
 	ofGit := func(part string) bool { return strings.EqualFold(part, ".git") || strings.EqualFold(part, "git~1") }
 	switch {
 	case !fs.ValidPath(name):
@@ -37,7 +36,7 @@ func (e enclosure) open(use, name string) (*os.Root, error) {
 	return top.OpenRoot(filepath.FromSlash(e.below))
 }
 
-// linked returns the parts of the path that a file has once all links are followed; nil if nothing is there.
+// linked returns the elements of a file's path after resolving symlinks, or nil if it does not exist.
 func (e enclosure) linked(name string) []string {
 	top, err := realPath(e.top)
 	if err != nil {
@@ -51,7 +50,7 @@ func (e enclosure) linked(name string) []string {
 	return strings.Split(below, "/")
 }
 
-// used returns what a use of a file in the directory gives.
+// used opens the directory, calls fn on the file and closes the directory.
 func used[T any](e enclosure, use, name string, of func(fs.FS, string) (T, error)) (T, error) {
 	root, err := e.open(use, name)
 	if err != nil {
@@ -62,55 +61,55 @@ func used[T any](e enclosure, use, name string, of func(fs.FS, string) (T, error
 	return of(root.FS(), name)
 }
 
-// Open opens a file.
+// Open implements fs.FS.
 func (e enclosure) Open(name string) (fs.File, error) { return used(e, "open", name, fs.FS.Open) }
 
-// ReadFile reads a file.
+// ReadFile implements fs.ReadFileFS.
 func (e enclosure) ReadFile(name string) ([]byte, error) {
 	return used(e, "read", name, fs.ReadFile)
 }
 
-// ReadDir lists a directory.
+// ReadDir implements fs.ReadDirFS.
 func (e enclosure) ReadDir(name string) ([]fs.DirEntry, error) {
 	return used(e, "read", name, fs.ReadDir)
 }
 
-// Stat tells what a path leads to.
+// Stat implements fs.StatFS.
 func (e enclosure) Stat(name string) (fs.FileInfo, error) { return used(e, "stat", name, fs.Stat) }
 
-// Lstat tells what is at a path, even if it is a link.
+// Lstat implements fs.ReadLinkFS.
 func (e enclosure) Lstat(name string) (fs.FileInfo, error) { return used(e, "stat", name, fs.Lstat) }
 
-// ReadLink returns where a link leads.
+// ReadLink implements fs.ReadLinkFS.
 func (e enclosure) ReadLink(name string) (string, error) {
 	to, err := used(e, "read", name, fs.ReadLink)
 	return filepath.ToSlash(to), err
 }
 
-// Sub returns a directory in it, out of which nothing leads either.
+// Sub returns a file system confined to a subdirectory.
 func (e enclosure) Sub(dir string) (fs.FS, error) {
 	return enclosure{e.top, path.Join(e.below, dir)}, nil
 }
 
-// openGround is a whole disk, on which every directory that is named has a border of its own.
+// openGround is an entire volume, used when there is no work tree. Only the directories that Sub returns are confined.
 type openGround struct{ top string }
 
-// Open opens a file.
+// Open implements fs.FS.
 func (g openGround) Open(name string) (fs.File, error) { return os.DirFS(g.top).Open(name) }
 
-// Stat tells what a path leads to.
+// Stat implements fs.StatFS.
 func (g openGround) Stat(name string) (fs.FileInfo, error) { return fs.Stat(os.DirFS(g.top), name) }
 
-// Lstat tells what is at a path, even if it is a link.
+// Lstat implements fs.ReadLinkFS.
 func (g openGround) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(os.DirFS(g.top), name) }
 
-// ReadLink returns where a link leads.
+// ReadLink implements fs.ReadLinkFS.
 func (g openGround) ReadLink(name string) (string, error) {
 	to, err := fs.ReadLink(os.DirFS(g.top), name)
 	return filepath.ToSlash(to), err
 }
 
-// Sub returns a directory on the disk.
+// Sub returns a file system confined to dir.
 func (g openGround) Sub(dir string) (fs.FS, error) {
 	return enclosure{filepath.Join(g.top, filepath.FromSlash(dir)), "."}, nil
 }

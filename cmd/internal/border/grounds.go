@@ -7,12 +7,11 @@ import (
 	"slices"
 )
 
-// grounds are the directories in which the files of a topology may lie: the git work tree that contains it, and those that
-// the caller of a command allows. Each has a border of its own (enclosure). Together they are a file system that begins at
-// the directory above them all: in it, one can name another by a path, but not by a link.
+// grounds combines the topology's git work tree and the directories that the user allows into one file system, rooted at their common
+// ancestor. Each is confined separately, so a file in one can refer to another by path, but not by symlink.
 type grounds struct {
 	top  string
-	each []string // the work tree first
+	each []string // the work tree is first
 }
 
 func newGrounds(tree string, also []string) grounds {
@@ -20,7 +19,7 @@ func newGrounds(tree string, also []string) grounds {
 	for _, dir := range also {
 		real, err := realPath(dir)
 		if err != nil {
-			continue // a directory that does not exist has nothing to read
+			continue // a missing directory has nothing to read
 		}
 		g.each = append(g.each, real)
 		for _, inside := within(g.top, real); !inside && filepath.Dir(g.top) != g.top; _, inside = within(g.top, real) {
@@ -30,7 +29,7 @@ func newGrounds(tree string, also []string) grounds {
 	return g
 }
 
-// place returns the file system in which a directory may be read, and its path there. real is a path without links.
+// place returns the file system for reading a directory, and its path in it. The argument must have its symlinks resolved.
 func (g grounds) place(real string) (fs.FS, string, error) {
 	if _, _, err := g.find(real); err != nil {
 		return nil, "", err
@@ -42,7 +41,7 @@ func (g grounds) place(real string) (fs.FS, string, error) {
 	return g, dir, nil
 }
 
-// find returns the one of the directories that contains a path, and the path in it.
+// find returns the root that contains a path, and the path relative to it.
 func (g grounds) find(name string) (enclosure, string, error) {
 	for _, dir := range g.each {
 		if below, inside := within(dir, name); inside {
@@ -52,7 +51,6 @@ func (g grounds) find(name string) (enclosure, string, error) {
 	return enclosure{}, "", Outside{g.each[0]}
 }
 
-// usedIn returns what a use of a file gives in the directory that contains it.
 func usedIn[T any](g grounds, name string, of func(enclosure, string) (T, error)) (T, error) {
 	in, below, err := g.find(filepath.Join(g.top, filepath.FromSlash(name)))
 	if err != nil {
@@ -62,19 +60,19 @@ func usedIn[T any](g grounds, name string, of func(enclosure, string) (T, error)
 	return of(in, below)
 }
 
-// Open opens a file.
+// Open implements fs.FS.
 func (g grounds) Open(name string) (fs.File, error) { return usedIn(g, name, enclosure.Open) }
 
-// Stat tells what a path leads to.
+// Stat implements fs.StatFS.
 func (g grounds) Stat(name string) (fs.FileInfo, error) { return usedIn(g, name, enclosure.Stat) }
 
-// Sub returns a directory, out of which nothing leads.
+// Sub returns a file system confined to dir.
 func (g grounds) Sub(dir string) (fs.FS, error) { return usedIn(g, dir, enclosure.Sub) }
 
-// ReadLink returns where a link leads.
+// ReadLink implements fs.ReadLinkFS.
 func (g grounds) ReadLink(name string) (string, error) { return usedIn(g, name, enclosure.ReadLink) }
 
-// Lstat tells what is at a path, even if it is a link. Above the directories there are only directories, and no links.
+// Lstat implements fs.ReadLinkFS. It also accepts the ancestors of the roots, which are never symlinks.
 func (g grounds) Lstat(name string) (fs.FileInfo, error) {
 	real := filepath.Join(g.top, filepath.FromSlash(name))
 	if slices.ContainsFunc(g.each, func(dir string) bool { _, above := within(real, dir); return above }) {

@@ -20,8 +20,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// formerManagers returns the field managers of the tools with which people create objects: server-side and client-side `kubectl
-// apply`, `create`, `edit` and the like (kubectl names them kubectl-<command>), and Helm.
+// formerManagers returns the field managers whose fields adopt always takes over: Helm, server-side `kubectl apply`, and the other
+// kubectl commands, which use the name kubectl-<command>.
 func formerManagers() []string {
 	return []string{
 		"helm", "kubectl", "kubectl-annotate", "kubectl-client-side-apply", "kubectl-create", "kubectl-edit", "kubectl-label",
@@ -29,7 +29,6 @@ func formerManagers() []string {
 	}
 }
 
-// adoption has the flags of `quorate adopt`.
 type adoption struct {
 	clusters   []string // NAME=CONTEXT@REGION
 	namespaces []string // NAMESPACE or CLUSTER=NAMESPACE
@@ -40,7 +39,6 @@ type adoption struct {
 	consent
 }
 
-// adoptCmd is one call of `quorate adopt`.
 type adoptCmd struct{ *app }
 
 func adoptCommand(a *app) *cobra.Command {
@@ -116,7 +114,7 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 	return nil
 }
 
-// keepEarlierFiles accepts the files that an earlier version wrote, so that re-running adopt in their directory still works.
+// keepEarlierFiles accepts files that an earlier version of quorate wrote, so that re-running adopt in their directory still works.
 func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, name)
@@ -133,7 +131,7 @@ func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
 	}
 }
 
-// describe looks at the clusters, and returns the files to write.
+// describe reads the running database from the clusters and returns the files to write.
 func (a adoptCmd) describe(ctx context.Context, o adoption) (adopt.Result, error) {
 	all, err := o.places()
 	sizes, wrong := o.sizes(all)
@@ -141,7 +139,7 @@ func (a adoptCmd) describe(ctx context.Context, o adoption) (adopt.Result, error
 		return adopt.Result{}, failure.Invalid(err)
 	}
 	if err := a.session.FindExisting(ctx, all); err != nil {
-		return adopt.Result{}, err // from all clusters: those that did not answer
+		return adopt.Result{}, err // lists every unreachable cluster
 	}
 	clusters := all[:len(o.clusters)]
 	result, err := adopt.Files(clusters, o.options)
@@ -164,7 +162,7 @@ func (a adoptCmd) describe(ctx context.Context, o adoption) (adopt.Result, error
 	return result, err
 }
 
-// takeOver shows the plan that takes the database over, and runs it once it is approved.
+// takeOver shows the adoption plan and runs it after approval.
 func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 	o.dryRun = o.dryRun || !o.approved && !a.inTerminal
 	var plan *planner.Plan
@@ -200,7 +198,7 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 	return err
 }
 
-// unadoptable gives an error its exit code: if something in the database has to be fixed first, that is unsafe and not invalid input.
+// unadoptable selects the exit code: a database that must be fixed before adoption is an unsafe plan, and anything else is invalid input.
 func unadoptable(err error) error {
 	var unfit *adopt.Unfit
 	if !errors.As(err, &unfit) {
@@ -214,7 +212,7 @@ func unadoptable(err error) error {
 	return failure.Advise(failure.Unsafe(errors.New(text.String())), "fix these problems in the clusters, then re-run the command")
 }
 
-// places reads the clusters, those of --into last, and their namespaces, and reports all problems together.
+// places returns the clusters of --cluster, followed by those of --into, with their namespaces. It reports all problems together.
 func (o adoption) places() ([]adopt.Cluster, error) {
 	var out []adopt.Cluster
 	var problems *multierror.Error
@@ -246,10 +244,10 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 	return out, problems.ErrorOrNil()
 }
 
-// clusterOf reads one cluster, which must not be among the others.
+// clusterOf parses NAME=CONTEXT@REGION, and rejects a name that is already in others.
 func clusterOf(text string, others []adopt.Cluster) (adopt.Cluster, error) {
 	name, rest, named := strings.Cut(text, "=")
-	i := strings.LastIndex(rest, "@") // a context may contain an @ too
+	i := strings.LastIndex(rest, "@") // a context name may also contain an @
 	switch {
 	case !named || name == "" || i < 1 || i == len(rest)-1:
 		return adopt.Cluster{}, errors.New("is invalid: expected NAME=CONTEXT@REGION, such as use1=prod-east@us-east1")
@@ -259,7 +257,7 @@ func clusterOf(text string, others []adopt.Cluster) (adopt.Cluster, error) {
 	return adopt.Cluster{Name: name, Context: rest[:i], Region: rest[i+1:]}, nil
 }
 
-// place sets the namespaces; those for a single cluster take precedence. A new cluster without any gets that of the first one.
+// place applies --namespace. A per-cluster value takes precedence, and an --into cluster defaults to the namespace of the first cluster.
 func (o adoption) place(clusters []adopt.Cluster) []error {
 	var errs []error
 	own := map[string]string{}

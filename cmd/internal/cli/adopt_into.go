@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
-// spreading has the flags of `quorate adopt` that are about where the database is to go.
+// spreading holds the flags of `quorate adopt` that prepare a multi-region expansion.
 type spreading struct {
 	into      []string // NAME=CONTEXT@REGION
 	replicas  []string // CLUSTER=N
@@ -37,7 +37,7 @@ func (o *spreading) addFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("probe-image", "skip-probe")
 }
 
-// sizes reads --replicas, and checks the other flags that go with --into.
+// sizes parses --replicas, and validates the other flags that require --into.
 func (o *spreading) sizes(clusters []adopt.Cluster) (map[string]int, []error) {
 	var errs []error
 	if len(o.into) == 0 && (len(o.replicas) > 0 || o.probe.Image != "" || o.skipProbe) {
@@ -61,7 +61,7 @@ func (o *spreading) sizes(clusters []adopt.Cluster) (map[string]int, []error) {
 	return out, errs
 }
 
-// probe tries the network between all clusters, unless that was waived.
+// probe tests the pod network between all clusters, unless --skip-probe is set.
 func (a adoptCmd) probe(ctx context.Context, o adoption, clusters []adopt.Cluster, result adopt.Result) error {
 	switch {
 	case o.skipProbe:
@@ -76,7 +76,6 @@ func (a adoptCmd) probe(ctx context.Context, o adoption, clusters []adopt.Cluste
 	return a.session.ProbeBetween(ctx, clusters, result.Files[adopt.SpreadFile], o.probe)
 }
 
-// sayTheWay names the commands that follow.
 func (a adoptCmd) sayTheWay(o adoption, scaledDown []string) {
 	now, then := filepath.Join(o.dir, "topology.yaml"), filepath.Join(o.dir, adopt.SpreadFile)
 	fmt.Fprintf(a.err, "%s describes the multi-region deployment. After adopting the database, expand it with:\n", then)

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// networkAPI is an emptyAPI whose pods have addresses in 10.N.0.0/24, and that may have objects of others. It counts what would be written.
+// networkAPI is an emptyAPIServer with the pod CIDR 10.<subnet>.0.0/24 and optional existing objects. It counts write requests.
 type networkAPI struct {
 	emptyAPI
 	n       int
@@ -50,7 +50,8 @@ func (a networkAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (a networkAPI) address() string { return fmt.Sprintf("10.%d.0.%d", a.n, 2+int(a.name[2])) }
 
-// inNetwork returns a way to run quorate with three clusters. The first has some objects, and the last has its pods in 10.N.0.0/24.
+// inNetwork starts three fake clusters, and returns a function that runs quorate against them. The first has the given objects, and the
+// last has the pod CIDR 10.<lastSubnet>.0.0/24.
 func inNetwork(t *testing.T, objects []object, n int) (run func(code int, args ...string) string, dir string, writes *atomic.Int32) {
 	t.Helper()
 	dir, writes = t.TempDir(), &atomic.Int32{}
@@ -61,7 +62,7 @@ func inNetwork(t *testing.T, objects []object, n int) (run func(code int, args .
 	})
 	return func(code int, args ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "quorate", args...) // from TestMain, first in PATH
+		cmd := exec.CommandContext(t.Context(), "quorate", args...) // TestMain puts it first in PATH
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "XDG_STATE_HOME="+dir+"/state", "KUBECONFIG="+kubeconfig)
 		said, _ := cmd.CombinedOutput()
 		assert.Equal(t, cmd.ProcessState.ExitCode(), code, string(said))
@@ -69,7 +70,6 @@ func inNetwork(t *testing.T, objects []object, n int) (run func(code int, args .
 	}, dir, writes
 }
 
-// Whatever is wrong with the network, or not known of it, is said before a file is written.
 func TestTheNetworkComesFirst(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("../e2e/testdata/adopt/helm.yaml")
@@ -94,7 +94,7 @@ func TestTheNetworkComesFirst(t *testing.T) {
 	}
 }
 
-// A topology that somebody wrote is refused too, if a cluster in which nothing runs yet has the addresses of another.
+// A hand-written topology is also refused if an empty cluster has the same pod CIDR as another.
 func TestApplyRefusesTheSameAddresses(t *testing.T) {
 	t.Parallel()
 	run, _, writes := inNetwork(t, nil, 1)

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// readerAPI is the API server of a cluster with a running StatefulSet, for credentials that may read everything but write nothing.
+// readerAPI fakes a cluster with a running StatefulSet, for a user with read-only permissions.
 type readerAPI struct {
 	emptyAPI
 	writes *atomic.Int32
@@ -69,7 +69,7 @@ func (a readerAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, status, body)
 }
 
-// Without all rights nothing is taken over halfway: that is checked before anything is written to a cluster.
+// Permissions are checked before the first write, so that adoption cannot stop partway.
 func TestAdoptWithoutRights(t *testing.T) {
 	t.Parallel()
 	writes := &atomic.Int32{}

@@ -25,7 +25,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// silentKubeconfig has the contexts of the example, in which nothing answers.
+// silentKubeconfig has the contexts of the example topology, all of them unreachable.
 const silentKubeconfig = `apiVersion: v1
 kind: Config
 clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]
@@ -36,7 +36,7 @@ contexts:
   - {name: euw1, context: {cluster: c, user: u}}
 `
 
-// said runs a command line while no cluster answers, and returns what it prints for people, and its exit code.
+// said runs a command line, and returns its standard error and exit code.
 func said(t *testing.T, line string) (string, int) {
 	t.Helper()
 	var out bytes.Buffer
@@ -45,7 +45,7 @@ func said(t *testing.T, line string) (string, int) {
 	return out.String(), code
 }
 
-// edited writes a copy of a file in which one text is replaced by another.
+// edited copies a file, replacing every occurrence of before with after.
 func edited(t *testing.T, from, to, before, after string) {
 	t.Helper()
 	data, err := os.ReadFile(from)
@@ -61,7 +61,7 @@ func edited(t *testing.T, from, to, before, after string) {
 	}
 }
 
-// If a saved plan can never run again, the advice is to save a new one for the same topology, not to repeat the command.
+// If a saved plan can never run again, the hint is to save a new one for the same topology, not to re-run the command.
 func TestAdviceOnSavedPlans(t *testing.T) {
 	here, err := os.Getwd()
 	if err != nil {
@@ -97,7 +97,7 @@ func TestAdviceOnSavedPlans(t *testing.T) {
 	golden.Assert(t, next.String(), "next-saved-plans.golden")
 }
 
-// A saved plan that was refused when it was made stays refused, whatever happens in the clusters.
+// A plan that had refusals when it was saved stays refused, regardless of the clusters.
 func TestAdviceOnARefusedSavedPlan(t *testing.T) {
 	a := &app{process: &process{out: &bytes.Buffer{}, err: &bytes.Buffer{}}, settings: viper.New()}
 	a.settings.Set("file", defaultTopology)
@@ -107,7 +107,7 @@ func TestAdviceOnARefusedSavedPlan(t *testing.T) {
 	}
 }
 
-// After init has written a file that is not valid yet, the advice must not be to run init again, which would refuse to overwrite it.
+// The hint must not be to re-run init, which would refuse to overwrite the file.
 func TestAdviceOnAnIncompleteProposal(t *testing.T) {
 	p := discover.Proposal{Problems: regions.Problems{{Severity: regions.SeverityError, Code: "missing-image"}}}
 	if next := nextStep(incomplete("bank.yaml", "bank.yaml", p)); !strings.Contains(next, "quorate validate -f bank.yaml") {
@@ -115,7 +115,7 @@ func TestAdviceOnAnIncompleteProposal(t *testing.T) {
 	}
 }
 
-// The advice depends on why a file or an address cannot be used.
+// Each cause gets a different hint.
 func TestAdviceOnFilesAndAddresses(t *testing.T) {
 	path := func(err error) error {
 		return fmt.Errorf("write: %w", &fs.PathError{Op: "open", Path: "/state/x", Err: err})
@@ -134,7 +134,7 @@ func TestAdviceOnFilesAndAddresses(t *testing.T) {
 	}
 }
 
-// The advice depends on what stopped a run: another run, a silent cluster or a full disk is not a fault of the topology.
+// The hint depends on the cause. A lost lock or an unreachable cluster needs no new plan.
 func TestAdviceOnStoppedRuns(t *testing.T) {
 	a := &app{settings: viper.New()}
 	a.settings.Set("file", defaultTopology)
@@ -159,7 +159,7 @@ func TestAdviceOnStoppedRuns(t *testing.T) {
 	golden.Assert(t, said.String(), "next-stopped-runs.golden")
 }
 
-// The account of a stale plan says what has changed. What to do is said once, at the end.
+// The message lists what changed, and leaves the next step to the hint.
 func TestStaleSaysWhatChanged(t *testing.T) {
 	moved := []planner.Moved{{Cluster: "use1", Code: "gone", Message: "StatefulSet bank is gone"}}
 	if text := view.Stale("bank.plan", moved); !strings.Contains(text, moved[0].Message) || strings.Contains(text, "quorate plan") {
@@ -170,7 +170,7 @@ func TestStaleSaysWhatChanged(t *testing.T) {
 	}
 }
 
-// Several errors get a line each, however deeply they were wrapped, and not in the library's own format.
+// Each error gets its own line, however deeply it is wrapped.
 func TestErrorsInsideOfOthersAreReadable(t *testing.T) {
 	inner := multierror.Append(nil, errors.New("a.yaml is not ours"), errors.New("b.yaml is not ours"))
 	err := fmt.Errorf("render: %w", multierror.Append(nil, fmt.Errorf("cluster use1: %w", inner)))

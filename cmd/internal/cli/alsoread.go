@@ -6,16 +6,15 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// alsoRead is a flag with directories, which can also be set by the variable QUORATE_ALSO_READ, separated as in PATH. No
-// settings file and no drill file can set it: such a file may be from the same source as the topology, whose reach the flag
-// limits.
+// alsoRead names directories outside the Git work tree that the topology may reference. QUORATE_ALSO_READ also sets it, separated as in
+// PATH. Settings files and drill files cannot, because they may come from the same source as the topology.
 const alsoRead = "also-read"
 
 func alsoReadFlag(flags *pflag.FlagSet) {
 	flags.StringArray(alsoRead, nil, "allow the topology to reference files in this `directory`, outside its Git work tree (repeatable)")
 }
 
-// alsoRead returns the directories that the caller of the command allows.
+// alsoRead returns the directories allowed by --also-read or QUORATE_ALSO_READ.
 func (a *app) alsoRead(flags *pflag.FlagSet) []string {
 	dirs, err := flags.GetStringArray(alsoRead)
 	if err != nil || len(dirs) == 0 {

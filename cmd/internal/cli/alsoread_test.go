@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// The caller of a command can allow a directory outside of the work tree, but no file can.
+// Settings files and drill files cannot allow a directory outside the work tree.
 func TestWhoAllowsDirectories(t *testing.T) {
 	s := newStore(t)
 	assert.NilError(t, os.MkdirAll(filepath.Join(s.dir, "w", ".git"), 0o700))

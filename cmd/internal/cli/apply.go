@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// applyCmd is one call of `quorate apply`.
 type applyCmd struct{ *app }
 
 func applyCommand(a *app) *cobra.Command {
@@ -67,11 +66,11 @@ func (a applyCmd) apply(ctx context.Context, how consent, unchecked bool) error 
 	}
 }
 
-// losses is how many clusters may fall silent during an apply, one after the other, before it gives up.
+// losses limits how often apply plans again after a cluster becomes unreachable.
 const losses = 3
 
-// applyOnce makes a plan and runs it. If another plan may follow, the run does not wait long for a cluster that falls silent,
-// unless a person would have to approve that plan and may be away.
+// applyOnce builds one plan and runs it. If apply can re-plan without a prompt, the run stops early when a cluster becomes unreachable.
+// Otherwise it keeps waiting, because the user may not be there to approve the next plan.
 func (a applyCmd) applyOnce(ctx context.Context, how consent, unchecked, follows bool) error {
 	installs := ""
 	err := a.change(ctx, change{
@@ -109,7 +108,7 @@ func (a applyCmd) applyOnce(ctx context.Context, how consent, unchecked, follows
 	return err
 }
 
-// clustersFit checks before an installation whether the clusters can run it.
+// clustersFit returns the check that the clusters can run a new installation.
 func (a applyCmd) clustersFit(unchecked bool) func(context.Context, planned) error {
 	return func(ctx context.Context, p planned) error {
 		return a.session.CheckClusters(ctx, p.w, p.observed, p.plan, unchecked)

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// stalePlan is a saved plan that no longer fits what it was made from.
+// stalePlan reports that the inputs of a saved plan have changed since it was saved.
 type stalePlan struct {
 	file  string
 	moved []planner.Moved
@@ -26,8 +26,8 @@ func (e stalePlan) Error() string {
 	return view.Stale(e.file, e.moved)
 }
 
-// checkOverrides checks that the command line repeats what a saved plan does in spite of a guard, and makes the session follow
-// the plan. A --reapply that the plan does not have has no effect and is accepted.
+// checkOverrides checks that the command line repeats the override flags of a saved plan, and copies the plan's values into the session.
+// It accepts and ignores --reapply if the plan was saved without it.
 func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	if len(a.wishes.Without) > 0 {
 		return failure.Advise(failure.Invalid(errors.New("--exclude-region cannot be used with a saved plan. To apply a saved plan, "+
@@ -65,13 +65,12 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	return nil
 }
 
-// applyFile returns the command that runs a saved plan with the topology that this command was given.
+// applyFile returns the command line that applies a saved plan with the current topology file.
 func (a *app) applyFile(file string, overrides []string) string {
 	return strings.Join(append([]string{"quorate apply" + a.topologyFlag(), file}, overrides...), " ")
 }
 
-// applySaved runs exactly what a saved plan says, or continues a run of it that was interrupted. It does not ask for approval:
-// whoever saved the plan has seen it.
+// applySaved runs a saved plan, or resumes an interrupted run of it. It does not prompt, because the plan was reviewed when it was saved.
 func (a applyCmd) applySaved(ctx context.Context, file string, dry, unchecked bool) error {
 	saved, err := readPlan(file)
 	if err != nil {
@@ -95,7 +94,7 @@ func (a applyCmd) applySaved(ctx context.Context, file string, dry, unchecked bo
 	return a.afterSavedRun(file, err)
 }
 
-// continueSaved returns what is left to do of a saved plan, if nothing has moved.
+// continueSaved returns the remaining steps of a saved plan, or an error if the plan is stale.
 func (a applyCmd) continueSaved(ctx context.Context, file string, saved *planner.Saved, dry bool) (planned, error) {
 	w, err := a.savedDeployment(ctx, file, saved)
 	if err != nil {
@@ -118,15 +117,15 @@ func (a applyCmd) continueSaved(ctx context.Context, file string, saved *planner
 	return planned{w, observed, plan}, nil
 }
 
-// afterSavedRun adds to the advice after a failed run that a changed topology needs a new plan.
+// afterSavedRun extends the hint for a failed run: a changed topology needs a new plan.
 func (a *app) afterSavedRun(file string, err error) error {
 	if !is[*rollout.Stopped](err) || exitCode(err) != ExitError {
-		return err // the same command can continue, whatever the topology
+		return err // re-running the command is enough; the topology is not the cause
 	}
 	return failure.Advise(err, nextStep(err)+". If you change the topology, save a new plan first: "+a.planAgain(file))
 }
 
-// savedDeployment checks everything about a saved plan that can be checked without contacting a cluster, then connects to its clusters.
+// savedDeployment runs all offline checks of a saved plan, and returns the clients for its clusters.
 func (a applyCmd) savedDeployment(ctx context.Context, file string, saved *planner.Saved) (*session.Clusters, error) {
 	w, err := a.session.Open(ctx)
 	if err != nil {
@@ -148,7 +147,7 @@ func (a applyCmd) savedDeployment(ctx context.Context, file string, saved *plann
 	return w, nil
 }
 
-// refusedWhenSaved shows a saved plan that was already refused when it was made.
+// refusedWhenSaved shows a plan that already had refusals when it was saved.
 func (a *app) refusedWhenSaved(file string, plan *planner.Plan) error {
 	a.reports.Plan(plan, nil)
 	if err := a.announce(plan); err != nil {
@@ -157,7 +156,7 @@ func (a *app) refusedWhenSaved(file string, plan *planner.Plan) error {
 	return failure.Advise(session.Runnable(plan), "resolve the refusals listed above, then save a new plan: "+a.planAgain(file))
 }
 
-// stale reports what has moved. For machines it also prints a line of its own.
+// stale returns the error for a stale plan. With JSON output, it also prints the differences as one line.
 func (a *app) stale(file string, moved []planner.Moved) error {
 	if a.json() {
 		if err := view.StaleLine(a.out, file, moved); err != nil {
@@ -167,7 +166,7 @@ func (a *app) stale(file string, moved []planner.Moved) error {
 	return failure.Advise(stalePlan{file, moved}, "save and review a new plan: "+a.planAgain(file))
 }
 
-// nextForPlan says what to do about a file that cannot be read as a saved plan.
+// nextForPlan returns the next step for a file that cannot be read as a saved plan.
 func (a applyCmd) nextForPlan(file string, err error) string {
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
@@ -179,12 +178,12 @@ func (a applyCmd) nextForPlan(file string, err error) string {
 	return "save a new plan: " + a.planAgain(file)
 }
 
-// planAgain returns the command that saves a plan to the file, for the topology that this command was given.
+// planAgain returns the command line that saves a new plan for the current topology file.
 func (a *app) planAgain(file string, flags ...string) string {
 	return strings.Join(append([]string{"quorate plan" + a.topologyFlag()}, append(flags, "-o", file)...), " ")
 }
 
-// topologyFlag returns the flag that names the topology, if it is not the default one.
+// topologyFlag returns " -f FILE", or "" for the default topology file.
 func (a *app) topologyFlag() string {
 	if topology := a.settings.GetString("file"); topology != defaultTopology {
 		return " -f " + topology

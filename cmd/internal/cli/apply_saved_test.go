@@ -2,8 +2,8 @@ package cli
 
 import "testing"
 
-// What a saved plan does in spite of a guard has to be repeated by the person who runs it: the file alone does not count. Until
-// then no program that the topology names may run. `apply --again FILE` was always accepted, whatever the file says.
+// Until the override flags are repeated, no program named in the topology may run. For compatibility, `apply --again FILE` is accepted
+// even if the plan was saved without that flag.
 func TestSavedOverridesAreSaidAgain(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)

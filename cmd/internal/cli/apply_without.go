@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// goesOn returns a function that looks at the clusters as the next plan would, and reports whether that plan could make
-// progress in any of them.
+// goesOn returns a function that re-reads the clusters and reports whether a new plan could make progress. A run calls it when a cluster
+// becomes unreachable.
 func (a applyCmd) goesOn(w *session.Clusters, build func(planner.Input) *planner.Plan) func(context.Context, string) bool {
 	return func(ctx context.Context, _ string) bool {
 		quietly := func(w *session.Clusters) { w.Narration = io.Discard }
@@ -23,7 +23,7 @@ func (a applyCmd) goesOn(w *session.Clusters, build func(planner.Input) *planner
 	}
 }
 
-// savedGoesOn does the same for a saved plan, which can continue only if nothing has moved.
+// savedGoesOn is replanProgressCheck for a saved plan, which cannot make progress if it is stale.
 func (a applyCmd) savedGoesOn(w *session.Clusters, saved *planner.Saved) func(context.Context, string) bool {
 	return a.goesOn(w, func(in planner.Input) *planner.Plan {
 		plan, moved := planner.Continue(saved, in)

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// certsCmd is one call of a command below `quorate certs`.
 type certsCmd struct{ *app }
 
 func certsCommand(a *app) *cobra.Command {
@@ -40,10 +39,9 @@ func certsClientCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// userName matches what the databases that quorate knows accept as a user, and what can be a file name.
+// userName matches names that are valid both as a user of the supported databases and in a file name.
 var userName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 
-// oneUser accepts exactly one argument, the name of a user.
 func oneUser(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return failure.Advise(failure.Invalid(fmt.Errorf("expected one database user name, got %d arguments", len(args))),
@@ -81,7 +79,7 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	if err := createDir(dir); err != nil {
 		return fmt.Errorf("--output-dir: %w", err)
 	}
-	ca := filepath.Join(dir, "ca.crt") // first, since there may be the one of another deployment
+	ca := filepath.Join(dir, "ca.crt") // written first, because the directory may hold the CA of another deployment
 	if existing, err := os.ReadFile(ca); err == nil && string(existing) != string(trusted) {
 		return failure.Invalid(fmt.Errorf("%s already exists with different CA certificates and will not be overwritten. Choose another "+
 			"--output-dir", ca))
@@ -97,7 +95,7 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	return nil
 }
 
-// open connects to a deployment whose certificates quorate issues.
+// open connects to the clusters, and fails unless quorate issues the deployment's certificates.
 func (a certsCmd) open(ctx context.Context) (*session.Clusters, error) {
 	w, err := a.session.Open(ctx)
 	if err != nil {
@@ -106,7 +104,7 @@ func (a certsCmd) open(ctx context.Context) (*session.Clusters, error) {
 	return w, issuesCertificates(w)
 }
 
-// openSecure connects to a deployment whose replicas have certificates, whoever issues them.
+// openSecure connects to the clusters, and fails unless TLS is enabled. The issuer does not matter.
 func (a certsCmd) openSecure(ctx context.Context) (*session.Clusters, error) {
 	w, err := a.session.Open(ctx)
 	if err == nil && !w.Topology.Secure() {
@@ -116,7 +114,7 @@ func (a certsCmd) openSecure(ctx context.Context) (*session.Clusters, error) {
 	return w, err
 }
 
-// issuesCertificates refuses deployments whose certificates others issue: they are not quorate's affair.
+// issuesCertificates rejects deployments whose certificates quorate does not issue.
 func issuesCertificates(w *session.Clusters) error {
 	if !w.Topology.IssuesCertificates() {
 		return failure.Advise(failure.Invalid(fmt.Errorf("quorate does not issue the certificates for %s (spec.tls.mode is \"%s\")",

@@ -74,7 +74,7 @@ func (a certsCmd) check(ctx context.Context) error {
 	return errors.Join(err, session.Silence(observed))
 }
 
-// unfit returns the error for certificates that are not valid, or soon will not be although there are newer ones.
+// unfit returns the error for certificates that are invalid, or that expire soon while their renewed versions are not yet distributed.
 func unfit(w *session.Clusters, wrong, urgent bool) error {
 	var err error
 	if wrong {

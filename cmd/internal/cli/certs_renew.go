@@ -91,7 +91,7 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 	return a.printSchedule(run, s, "Apply these manifests in one cluster, and re-apply them whenever the topology changes.")
 }
 
-// needsBase refuses a topology with a base directory, since a ConfigMap cannot contain one.
+// needsBase returns the error for a topology with spec.base, because a ConfigMap cannot contain a directory.
 func needsBase(t *regions.Topology, command string) error {
 	return failure.Invalid(fmt.Errorf("cannot generate a CronJob, because the directory \"%s\" (spec.base) cannot be stored in a "+
 		"ConfigMap. Build your own image that contains the topology file and \"%s\", and run `%s` in that image", t.Spec.Base,

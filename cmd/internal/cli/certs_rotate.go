@@ -14,11 +14,10 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// rotateOptions are the flags of `quorate certs rotate`.
 type rotateOptions struct {
 	consent
 	authority, finish bool
-	certificate, key  string // files of the user's own authority
+	certificate, key  string // a user-provided CA
 }
 
 func certsRotateCommand(a *app) *cobra.Command {
@@ -55,7 +54,6 @@ func certsRotateCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// rotation returns the rotation that the flags ask for.
 func (o rotateOptions) rotation() (planner.Rotation, error) {
 	switch {
 	case o.authority && o.finish:
@@ -73,7 +71,7 @@ func (o rotateOptions) rotation() (planner.Rotation, error) {
 	return planner.RotateCertificates, nil
 }
 
-// next returns the user's own authority, or nil if quorate should make one.
+// next returns the CA from --ca-certificate and --ca-key, or nil if quorate should generate one.
 func (o rotateOptions) next() (*certificates.CA, error) {
 	if o.certificate == "" {
 		return nil, nil

@@ -16,41 +16,41 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// change is how every command changes clusters. It shows the plan and adds it to the report, refuses it if rights are missing,
-// and runs it once people agree. If the run fails, it reacts as the topology asks. A command only says in which way it differs.
+// change describes one command's change to the clusters. Every such command passes one to planAndRun, and sets only the fields in which
+// it differs from the default.
 type change struct {
 	consent
-	// plan looks at the clusters and returns what to do.
+	// plan reads the clusters and builds the plan. It is required.
 	plan func(ctx context.Context) (planned, error)
-	// show prints the plan; nil: in the usual way.
+	// show, if set, replaces the default plan output.
 	show func(plan *planner.Plan) error
-	// check may still refuse a plan that could run, before anybody is asked; nil: no such check.
+	// check, if set, can refuse a runnable plan before the approval prompt.
 	check func(ctx context.Context, p planned) error
-	// question is the question before the run; empty: the usual one.
+	// question, if set, replaces the default approval prompt.
 	question string
-	// named: the answer has to be the name of the deployment instead of yes.
+	// named requires the deployment name as the answer, instead of "yes".
 	named bool
-	// agreed is called after the approval, even if there is nothing to run; nil: nothing is called.
+	// agreed, if set, is called after approval, even if the plan is empty.
 	agreed func() error
-	// files says what happened to files, for the message of a refusal; empty: no files are involved.
+	// files, if set, is added to a refusal and describes whether local files were written.
 	files string
 }
 
-// planned is a plan together with what it was made from.
+// planned is a plan with the clients and observations from which it was built.
 type planned struct {
 	w        *session.Clusters
 	observed []planner.Observation
 	plan     *planner.Plan
 }
 
-// consent is what the command line says about running a plan.
+// consent holds the flags that decide whether a plan runs.
 type consent struct {
-	approved bool   // do not ask
-	dryRun   bool   // do not run
-	instead  string // what to do if nobody can be asked
+	approved bool
+	dryRun   bool
+	instead  string // next step if standard input is not a terminal
 }
 
-// changeFlags are the flags of every command that changes clusters.
+// changeFlags adds the flags shared by all commands that change clusters.
 func changeFlags(cmd *cobra.Command, c *consent) {
 	c.instead = "pass --auto-approve to skip the prompt, or --dry-run to only show the plan"
 	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "show the plan without changing anything")
@@ -60,10 +60,10 @@ func changeFlags(cmd *cobra.Command, c *consent) {
 	reportFlag(cmd)
 }
 
-// dryRunShows says what a dry run of this command shows besides a plan.
 func dryRunShows(cmd *cobra.Command, usage string) { cmd.Flags().Lookup("dry-run").Usage = usage }
 
-// change returns when the run has ended, or says why there was none.
+// change builds and shows a plan, adds it to the report, checks permissions, prompts for approval and runs it. If the run fails, it
+// applies rollout.onFailure.
 func (a *app) change(ctx context.Context, c change) error {
 	if !c.approved && !c.dryRun && !a.inTerminal {
 		return failure.Advise(failure.Invalid(fmt.Errorf("%s requires approval, but standard input is not a terminal",
@@ -99,7 +99,7 @@ func (a *app) change(ctx context.Context, c change) error {
 	return cmp.Or(a.answered(ctx, p.w, p.plan, err), session.LeftOut(p.plan))
 }
 
-// announceChange shows a plan, and adds it to the report together with what was seen.
+// announceChange shows the plan, and adds it to the report with the initial health of the deployment.
 func (a *app) announceChange(c change, p planned) error {
 	a.reports.Plan(p.plan, rollout.HealthAtFirst(p.w.Input(p.observed), p.plan))
 	if c.show != nil {
@@ -108,7 +108,7 @@ func (a *app) announceChange(c change, p planned) error {
 	return a.announce(p.plan)
 }
 
-// mayRun refuses a plan that would fail halfway. To see a plan only, the rights to run it are not needed.
+// mayRun refuses a plan that would fail partway. In a dry run, missing permissions are only noted.
 func (a *app) mayRun(ctx context.Context, c change, p planned) error {
 	rights := a.session.CheckRights
 	if c.dryRun {
@@ -147,7 +147,7 @@ func (a *app) approval(ctx context.Context, c change, plan *planner.Plan) error 
 		return err
 	}
 	if !a.outTerminal || a.json() {
-		view.Outlook(a.err, a.narrationStyle(), plan) // the plan ends with it, but whoever answers may not have seen that
+		view.Outlook(a.err, a.narrationStyle(), plan) // the plan ends with this summary, but the user may not have seen it
 	}
 	wanted := "yes"
 	if c.named {
@@ -175,7 +175,7 @@ func confirmRemoval(ctx context.Context, a *app, removal *planner.Removal) error
 	return nil
 }
 
-// announce shows the plan before it runs. A machine gets it as the first line.
+// announce prints the plan before it runs. With JSON output, the plan is the first line.
 func (a *app) announce(plan *planner.Plan) error {
 	if a.json() {
 		return view.PlanLine(a.out, plan)
@@ -184,10 +184,10 @@ func (a *app) announce(plan *planner.Plan) error {
 	return nil
 }
 
-// audience returns the audience that hears of a run and shows it.
+// audience prints the given lines, and returns the receiver that displays the run's events and records them in the report.
 func (a *app) audience(p planned, lines string) session.Audience {
 	view.Lines(a.err, a.narrationStyle(), lines)
-	a.saveReport() // a run that is killed leaves at least its plan
+	a.saveReport() // if the process is killed, the report still has the plan
 	return minuted{a.reports.Recorder, view.NewProgress(view.Terms{
 		Out: a.out, Err: a.err, JSON: a.json(), Style: a.narrationStyle(), Screen: a.display(), Now: a.now,
 		Rollback: p.w.TakesBack != "",

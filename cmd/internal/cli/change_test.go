@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// scaled runs `quorate scale` on a topology of one empty cluster, and returns the file before and after.
+// scaled runs `quorate scale` against one empty cluster, and returns the topology file before and after.
 func scaled(t *testing.T, code int, args ...string) (before, after, said string) {
 	t.Helper()
 	kubeconfig := kubeconfigOf(t, map[string]string{"par1": serverOf(t, emptyAPI{"par1", "paris", "v1.35.0"})})
@@ -35,7 +35,6 @@ func scaled(t *testing.T, code int, args ...string) (before, after, said string)
 	return before, string(text), problems.String()
 }
 
-// The report of every command that makes a plan contains it.
 func TestReportOfAChange(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "report.json")
@@ -49,7 +48,7 @@ func TestReportOfAChange(t *testing.T) {
 	assert.Assert(t, len(report.Parts) == 1 && len(report.Parts[0].Plan.Steps) > 0, "%s", text)
 }
 
-// If the program to notify cannot be started, that is reported before anything changes, even a file.
+// The error is reported before anything changes, including the topology file.
 func TestNobodyToNotify(t *testing.T) {
 	t.Parallel()
 	before, after, said := scaled(t, ExitInvalid, "--auto-approve", "--notify-command", filepath.Join(t.TempDir(), "missing"))
@@ -57,7 +56,6 @@ func TestNobodyToNotify(t *testing.T) {
 	assert.Assert(t, strings.Contains(said, "--notify-command"), said)
 }
 
-// A rollback that rollout.onFailure asks for runs without anybody having seen its plan, so it takes no member out.
 func TestNobodyIsRemovedUnasked(t *testing.T) {
 	t.Parallel()
 	assert.NilError(t, needsAPerson(&planner.Plan{Summary: planner.Summary{Disruptive: 3, Added: 1}}))

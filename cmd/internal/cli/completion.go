@@ -37,7 +37,6 @@ func completionCommand(a *app) *cobra.Command {
 
 func shells() []cobra.Completion { return []cobra.Completion{"bash", "zsh", "fish", "powershell"} }
 
-// oneShell accepts exactly one argument, the name of a known shell.
 func oneShell(cmd *cobra.Command, args []string) error {
 	known := strings.Join(shells(), ", ")
 	switch {
@@ -51,7 +50,6 @@ func oneShell(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// completionScript writes the script of one of the known shells.
 func completionScript(root *cobra.Command, shell string, out io.Writer) error {
 	switch shell {
 	case "bash":

@@ -11,10 +11,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// addTo makes the shell complete what the commands take. It goes by the documentation of each command, so a new one needs
-// nothing more: the value of a flag is completed by its name in the usage (`cluster`, `region`, `file`, `directory`), and
-// arguments by the words of the use line (REGION, CLUSTER, CLUSTER/POD, FILE, DIRECTORY). Completions that a command defines
-// itself stay.
+// addTo adds shell completion to cmd and its subcommands. Completions are derived from the help text, so a new command needs no extra
+// code: flag values from the placeholder in the usage (`cluster`, `region`, `file`, `directory`), and arguments from the use line
+// (REGION, CLUSTER, CLUSTER/POD, FILE, DIRECTORY). Completions that a command defines itself are kept.
 func (a completions) addTo(cmd *cobra.Command) {
 	complete := func(flag *pflag.Flag) { a.completeFlag(cmd, flag) }
 	cmd.LocalNonPersistentFlags().VisitAll(complete)
@@ -27,7 +26,6 @@ func (a completions) addTo(cmd *cobra.Command) {
 	}
 }
 
-// completions suggests what may come next on a command line.
 type completions struct{ *app }
 
 func (a completions) completeFlag(cmd *cobra.Command, flag *pflag.Flag) {
@@ -35,11 +33,11 @@ func (a completions) completeFlag(cmd *cobra.Command, flag *pflag.Flag) {
 		return
 	}
 	if complete := a.valueCompletion(flag); complete != nil {
-		_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // it fails only for a flag that has a completion or is not the command's
+		_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // fails only for an unknown or already registered flag
 	}
 }
 
-// valueCompletion returns what completes the value of a flag; nil: files, as the shell does by default.
+// valueCompletion returns nil for file names, which the shell completes by default.
 func (a completions) valueCompletion(flag *pflag.Flag) cobra.CompletionFunc {
 	switch flag.Name {
 	case "output":
@@ -80,8 +78,8 @@ func (a completions) argumentCompletion(use string) cobra.CompletionFunc {
 	return a.placeholderCompletion(placeholder, suffix)
 }
 
-// placeholderCompletion completes what a placeholder stands for; nil: files. The suffix directly follows the name of a region
-// or a cluster, and a value follows the suffix.
+// placeholderCompletion returns the completion for a placeholder, or nil for file names. The suffix, such as "=", is appended to region
+// and cluster names.
 func (a completions) placeholderCompletion(placeholder, suffix string) cobra.CompletionFunc {
 	word := strings.Trim(strings.ToLower(placeholder), "[].")
 	clusters, areas := strings.Contains(word, "cluster"), strings.Contains(word, "region")
@@ -100,8 +98,7 @@ func (a completions) placeholderCompletion(placeholder, suffix string) cobra.Com
 	return cobra.NoFileCompletions
 }
 
-// topologyNames completes the names of regions, clusters or both. It takes them from the topology that the command line, the
-// environment or the settings name, and offers nothing if that cannot be read.
+// topologyNames completes region names, cluster names or both. It offers nothing if the topology cannot be read.
 func (a completions) topologyNames(areas, clusters bool, suffix string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, given []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		directive := cobra.ShellCompDirectiveNoFileComp
@@ -133,7 +130,7 @@ func (a completions) topologyNames(areas, clusters bool, suffix string) cobra.Co
 	}
 }
 
-// oneReplica completes the only argument of a command: a replica of the topology.
+// oneReplica completes a command's only argument with the replicas in the topology.
 func (a completions) oneReplica(cmd *cobra.Command, given []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if len(given) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -148,7 +145,6 @@ func replicaNames(t *regions.Topology) (out []string) {
 	return out
 }
 
-// names completes what can be found out from the topology.
 func (a completions) names(of func(*regions.Topology) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return slices.DeleteFunc(of(a.topology(cmd)), func(name string) bool { return !strings.HasPrefix(name, start) }),
@@ -156,7 +152,7 @@ func (a completions) names(of func(*regions.Topology) []string) cobra.Completion
 	}
 }
 
-// runs returns the runs of the deployment that began on this machine.
+// runs returns the deployment's runs that started on this machine.
 func (a completions) runs(t *regions.Topology) []string {
 	if a.session == nil || t.Metadata.Name == "" {
 		return nil
@@ -164,9 +160,9 @@ func (a completions) runs(t *regions.Topology) []string {
 	return a.session.RunsHere(t.Metadata.Name)
 }
 
-// topology returns the topology as far as the file can be read: a file that is still being written has problems.
+// topology returns as much of the topology as can be parsed, because the user may still be editing the file.
 func (a completions) topology(cmd *cobra.Command) *regions.Topology {
-	if a.configure(cmd) != nil { // with the flags of the line being written, not those of the hidden command that completes it
+	if a.configure(cmd) != nil { // use the flags of the line being completed, not those of cobra's hidden command
 		return &regions.Topology{}
 	}
 	file := a.settings.GetString("file")

@@ -18,7 +18,6 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// credentialsCmd is one call of `quorate dns credentials`.
 type credentialsCmd struct{ *app }
 
 func credentialsCommand(a *app) *cobra.Command {
@@ -90,7 +89,7 @@ func (a credentialsCmd) showCredentials(c view.Credentials) error {
 	return nil
 }
 
-// dueView returns the credentials that would be issued.
+// dueView lists the credentials that a dry run would issue.
 func dueView(w *session.Clusters, due []planner.DueCredentials) view.Credentials {
 	out := view.NewCredentials(w.Topology.Metadata.Name)
 	for _, d := range due {
@@ -101,7 +100,7 @@ func dueView(w *session.Clusters, due []planner.DueCredentials) view.Credentials
 	return out
 }
 
-// unlooked returns the error for clusters whose credentials may not be read.
+// unlooked returns the error for clusters whose token Secret the user is not permitted to read.
 func unlooked(states []regions.ClusterState) error {
 	var problems *multierror.Error
 	for _, s := range states {
@@ -113,8 +112,8 @@ func unlooked(states []regions.ClusterState) error {
 	return problems.ErrorOrNil()
 }
 
-// shared marks every token for the account that all clusters shared as due, if the name server can have accounts of its own. No
-// plan does this by itself.
+// shared marks the tokens of the ServiceAccount shared by all clusters as due, if the DNS server supports per-cluster ServiceAccounts.
+// Plans never do this on their own.
 func shared(states []regions.ClusterState) []regions.ClusterState {
 	out := slices.Clone(states)
 	for i, s := range out {
@@ -134,7 +133,7 @@ func shared(states []regions.ClusterState) []regions.ClusterState {
 	return out
 }
 
-// everyCredential returns new tokens for every cluster that answered, one for each other cluster.
+// everyCredential returns one due token for each reachable cluster and each of its peers.
 func everyCredential(t *regions.Topology, states []regions.ClusterState) []planner.DueCredentials {
 	anew := make([]regions.ClusterState, len(states))
 	for i, s := range states {
@@ -148,14 +147,14 @@ func everyCredential(t *regions.Topology, states []regions.ClusterState) []plann
 	return planner.CredentialsDue(t, anew)
 }
 
-// credentialsView returns the credentials that every name server has now.
+// credentialsView lists the current credentials of every DNS server.
 func credentialsView(w *session.Clusters, states []regions.ClusterState, granted map[string][]kube.Grant) view.Credentials {
 	out := view.NewCredentials(w.Topology.Metadata.Name)
 	for _, cluster := range w.Names() {
 		state := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == cluster })
 		for _, peer := range w.Names() {
 			if peer == cluster || state < 0 || slices.Contains(states[state].NotLooked, regions.NotLookedCredentials) {
-				continue // unlooked and silence report these clusters
+				continue // the caller reports unreachable clusters and unreadable Secrets
 			}
 			expires, action := time.Time{}, view.CredentialMissing
 			if credential := states[state].Authority.CredentialFor(peer); !credential.Expires.IsZero() {

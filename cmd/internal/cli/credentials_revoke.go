@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// revoke ends the credentials of one cluster in all others, and gives new ones to the clusters that shared an account with it.
+// revoke revokes one cluster's tokens in all other clusters, and issues new tokens to clusters that shared a ServiceAccount with it.
 func (a credentialsCmd) revoke(ctx context.Context, w *session.Clusters, cluster string) error {
 	if !slices.Contains(w.Names(), cluster) {
 		return failure.Advise(failure.Invalid(noSuchCluster("--revoke", cluster, w.Deployment)), "specify one of the available clusters")
@@ -64,7 +64,7 @@ func (a credentialsCmd) revoke(ctx context.Context, w *session.Clusters, cluster
 		advise(session.Silence(observed), again))
 }
 
-// replaceShared issues new credentials to the clusters that lost theirs with the account that they shared with the revoked one.
+// replaceShared replaces the tokens that other clusters lost when a shared ServiceAccount was revoked.
 func (a credentialsCmd) replaceShared(ctx context.Context, w *session.Clusters, cluster string) (map[string][]kube.Grant, error) {
 	if w.NoEndpoints != nil {
 		return nil, w.NoEndpoints

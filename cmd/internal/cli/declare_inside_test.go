@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// TestDeclareInside: unknown fields of a later version are ignored with a message; real errors stay errors.
+// Unknown fields from a newer version are logged and ignored. Other errors still fail.
 func TestDeclareInside(t *testing.T) {
 	t.Parallel()
 	const topology = "apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: shop}\nspec:\n  profile: etcd\n  image: e:1\n" +

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// destroyCmd is one call of `quorate destroy`.
 type destroyCmd struct{ *app }
 
 func destroyCommand(a *app) *cobra.Command {

@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// recordsCmd is one call of `quorate dns records`.
 type recordsCmd struct{ *app }
 
 func dnsCommand(a *app) *cobra.Command {
@@ -36,14 +35,14 @@ func dnsCommand(a *app) *cobra.Command {
 		stubCommand(a))
 }
 
-// seedsOf tells a server whether the observations are enough to know the replicas behind the seed names.
+// seedsOf configures whether the DNS server knows which replicas the seed DNS names point to, based on the observations.
 func seedsOf(observed []planner.Observation) nameservers.ServeOption {
 	return func(c *serve.Config) {
 		c.SeedsUnknown = nameservers.SeedsKnown(observed, session.Silence(observed)) != nil
 	}
 }
 
-// dnsRecords prints what a name server that has read every cluster would serve.
+// dnsRecords prints the records that a DNS server would serve after reading every cluster.
 func (a recordsCmd) dnsRecords(ctx context.Context) error {
 	w, observed, err := a.session.Look(ctx, false)
 	if err != nil {
@@ -64,7 +63,7 @@ func (a recordsCmd) dnsRecords(ctx context.Context) error {
 		return err
 	}
 	records := server.Zone().Records()
-	var text bytes.Buffer // print all of the zone file or nothing
+	var text bytes.Buffer // buffered, so that an error prints no partial zone file
 	if a.json() {
 		err = view.RecordsJSON(&text, w.Topology.Spec.DNS.Zone, records, unread(observed))
 	} else {
@@ -76,7 +75,7 @@ func (a recordsCmd) dnsRecords(ctx context.Context) error {
 	return cmp.Or(err, session.Silence(observed))
 }
 
-// unread returns the clusters that do not answer, each with the reason.
+// unread maps each unreachable cluster to the reason.
 func unread(observed []planner.Observation) map[string]string {
 	out := map[string]string{}
 	for _, o := range observed {

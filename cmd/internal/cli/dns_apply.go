@@ -67,13 +67,14 @@ func (a publishCmd) dnsApply(ctx context.Context, o dns.Options, approved bool) 
 		if p, err = a.approve(ctx, p, o); err != nil {
 			return err
 		}
-		trouble = p.trouble() // about what is done, not about what was shown
+		trouble = p.trouble() // report on the plan that is applied, not the one that was shown
 	}
 	failed, err := a.applyZones(ctx, p)
 	return errors.Join(err, failed, p.obstructed(), trouble)
 }
 
-// approve asks whether to do what was shown, and then looks again: by the time of the answer, an address may belong to another pod.
+// approve prompts for approval and then plans again, because an IP address may have moved to another pod in the meantime. It fails if the
+// changes differ.
 func (a publishCmd) approve(ctx context.Context, shown *publication, o dns.Options) (*publication, error) {
 	if err := a.ask(ctx, "Update these DNS zones? Only 'yes' is accepted: "); err != nil {
 		return nil, err
@@ -89,12 +90,11 @@ func (a publishCmd) approve(ctx context.Context, shown *publication, o dns.Optio
 	return now, nil
 }
 
-// changesAs reports whether both would make the same changes.
 func (p *publication) changesAs(other *publication) bool {
 	return slices.EqualFunc(p.zones(), other.zones(), func(a, b sync.ZonePlan) bool { return reflect.DeepEqual(a.Sets, b.Sets) })
 }
 
-// applyZones changes the zones of all servers at once, and reports the outcome for each name.
+// applyZones updates all DNS servers in parallel, and reports the outcome for each name.
 func (a publishCmd) applyZones(ctx context.Context, p *publication) (failed, err error) {
 	outcomes := make([][]sync.Outcome, len(p.targets))
 	var group gosync.WaitGroup
@@ -124,7 +124,7 @@ func (a publishCmd) applyZones(ctx context.Context, p *publication) (failed, err
 	return failed, err
 }
 
-// obstructed returns the error for names that cannot be published.
+// obstructed returns the error for names that cannot be published because of conflicting records.
 func (p *publication) obstructed() error {
 	n := 0
 	for _, zone := range p.zones() {

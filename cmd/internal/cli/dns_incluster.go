@@ -14,17 +14,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inClusterOptions are the flags of `dns serve --in-cluster`.
+// inClusterOptions holds the flags of `dns serve --in-cluster`.
 type inClusterOptions struct {
 	cluster     string // the cluster in which this process runs
 	listen      string
-	health      string // host:port of the probes; empty: none
-	credentials string // the directory of the credentials for the other clusters
+	health      string // host:port of the health endpoints; empty disables them
+	credentials string // credentials for the other clusters
 	services    map[string]string
 	standing    standingOptions
 }
 
-// dnsServeInCluster serves until it is interrupted.
+// dnsServeInCluster runs the in-cluster DNS server until it is interrupted.
 func (a serveCmd) dnsServeInCluster(ctx context.Context, o inClusterOptions) error {
 	t, err := a.declareInside(ctx)
 	if err != nil {
@@ -53,8 +53,8 @@ func (a serveCmd) dnsServeInCluster(ctx context.Context, o inClusterOptions) err
 	return group.Wait()
 }
 
-// declareInside reads the topology as a later version may have rendered it. Unknown fields do not matter for the names that
-// this version can serve, and a name server that refuses to start would serve none at all.
+// declareInside loads the topology and ignores unknown fields, because a newer version of quorate may have rendered it. They do not
+// affect the names that this version serves, and refusing to start would cause a DNS outage.
 func (a *app) declareInside(ctx context.Context) (*regions.Topology, error) {
 	read, err := a.session.Declare(ctx)
 	if err == nil {
@@ -70,8 +70,8 @@ func (a *app) declareInside(ctx context.Context) (*regions.Topology, error) {
 	return read.Topology, nil
 }
 
-// check says why the flags do not fit the topology. The topology has new pools at once, while a pod with the former template,
-// which may still start again, lacks the flags for their Services: it logs that, and serves the other pools.
+// check checks the flags against the topology. The mounted topology lists a new pool immediately, but a restarted pod with the previous
+// template has no --service flag for it. That is only logged, so that the other pools are still served.
 func (o inClusterOptions) check(t *regions.Topology, log *slog.Logger) error {
 	if _, ok := t.ClusterByName(o.cluster); !ok {
 		return fmt.Errorf("--in-cluster %s: cluster not found in the topology", o.cluster)

@@ -16,8 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestInsiderKnowsThePorts: the name server inside a cluster knows the profile's ports and the place of its state only from its
-// flags and its topology, and answers SRV queries.
+// The in-cluster DNS server derives the profile's ports and its state file from its topology and flags alone.
 func TestInsiderKnowsThePorts(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		Profile: "cockroachdb", DNS: regions.DNS{Zone: "bank.db.example.com"},
@@ -43,8 +42,8 @@ func TestInsiderKnowsThePorts(t *testing.T) {
 	}
 }
 
-// TestPodOfAFormerTemplate: the topology has a new pool at once, but a pod that starts with the former flags does not know the
-// Service of that pool. It serves the other pools; if it knows no Service at all, it says what is missing.
+// A pod with the previous flags does not know the Service of a new pool, and serves the other pools. If it knows no Service, it fails and
+// names the missing flags.
 func TestPodOfAFormerTemplate(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "shop"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "shop.db.example.com"},

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// dnsManifests prints the objects of the name server inside the clusters as YAML. They are taken from the overlay of one
-// cluster or, if none is named, of all.
+// dnsManifests prints the in-cluster DNS server's manifests from the overlay of one cluster, or of all clusters if cluster is empty.
 func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
 	if a.json() {
 		return failure.Advise(failure.Invalid(errors.New("--manifests prints YAML, not JSON")), "remove --output json")
@@ -33,7 +32,7 @@ func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
 			return failure.Advise(failure.Invalid(noSuchCluster("--cluster", cluster, d)), "specify one of the available clusters")
 		}
 	}
-	var out bytes.Buffer // so that nothing is printed if this fails halfway
+	var out bytes.Buffer // buffered, so that an error prints no partial output
 	for i, overlay := range overlays {
 		yaml, err := build.Build(d.Rendering.Files, overlay.NameServerDir())
 		if err != nil {

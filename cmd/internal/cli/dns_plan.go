@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// publishCmd is one call of `quorate dns plan` or `dns apply`.
+// publishCmd implements `quorate dns plan` and `quorate dns apply`.
 type publishCmd struct{ *app }
 
 func dnsPlanCommand(a *app) *cobra.Command {
@@ -43,7 +43,7 @@ func dnsPlanCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// zoneFlags adds the flags that plan and apply have in common.
+// zoneFlags adds the flags shared by dns plan, dns apply and dns sync.
 func zoneFlags(cmd *cobra.Command, o *dns.Options) {
 	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow deleting more than %d%% of a cluster's DNS names",
 		dns.DeleteCapPercent))
@@ -53,13 +53,13 @@ func zoneFlags(cmd *cobra.Command, o *dns.Options) {
 		"this `name`, after its removal from the topology (repeatable)")
 }
 
-// publication is what would change in the zones, together with what it was made from.
+// publication holds the pending DNS zone changes and the inputs from which they were computed.
 type publication struct {
 	w        *session.Clusters
 	targets  []sync.Target
 	observed []planner.Observation
 	wanted   dns.Wanted
-	plans    [][]sync.ZonePlan // by target
+	plans    [][]sync.ZonePlan // indexed like targets
 }
 
 func (a publishCmd) dnsPlan(ctx context.Context, o dns.Options, detailed bool) error {
@@ -81,7 +81,7 @@ func (a publishCmd) dnsPlan(ctx context.Context, o dns.Options, detailed bool) e
 	return nil
 }
 
-// publication reads clusters and zones. Problems with a zone are part of the result.
+// publication validates the flags, and reads the clusters and DNS zones. Errors in individual zones are part of the result.
 func (a publishCmd) publication(ctx context.Context, o dns.Options) (*publication, error) {
 	w, targets, err := a.readyToPublish(ctx, 0)
 	if err != nil {
@@ -98,7 +98,7 @@ func (a publishCmd) publication(ctx context.Context, o dns.Options) (*publicatio
 	return p, checkTakenOver(targets, p.wanted, o.TakeOver)
 }
 
-// checkForgotten refuses places that are still in the topology: their names are wanted, so nothing would be forgotten.
+// checkForgotten rejects --prune names that are still in the topology, because their records would not be deleted.
 func checkForgotten(t *regions.Topology, places []string) error {
 	has := append(dns.WantedOf(t, nil, nil, nil).Places, dns.Canonical(t.Spec.DNS.Zone))
 	for _, place := range places {
@@ -111,9 +111,8 @@ func checkForgotten(t *regions.Topology, places []string) error {
 	return nil
 }
 
-// checkTakenOver refuses names for which no records are wanted: after a typing error the obstacle would remain without any
-// explanation. Names of services and addresses are wanted while their pods are known; if a cluster was not read, they may
-// belong to it.
+// checkTakenOver rejects --overwrite names that the deployment does not publish, because a typo would leave the conflict unexplained. SRV
+// and PTR names depend on the running pods, so any are accepted while a cluster is unreachable.
 func checkTakenOver(targets []sync.Target, w dns.Wanted, names []string) error {
 	wanted := w.OwnerNames()
 	for _, t := range targets {
@@ -135,14 +134,14 @@ func checkTakenOver(targets []sync.Target, w dns.Wanted, names []string) error {
 		strings.Join(strange, ", "))), "copy the name from the conflicts listed by `quorate dns plan`")
 }
 
-// publicationNow looks at clusters and zones as they are now.
+// publicationNow reads the current state of the clusters and DNS zones, and computes the changes.
 func publicationNow(ctx context.Context, w *session.Clusters, targets []sync.Target, o dns.Options) (*publication, error) {
 	p := &publication{w: w, targets: targets, plans: make([][]sync.ZonePlan, len(targets))}
 	var err error
 	if p.observed, err = w.Observe(ctx, false); err != nil {
 		return nil, err
 	}
-	wanted, err := w.WantedNow(ctx, p.observed) // only for its names
+	wanted, err := w.WantedNow(ctx, p.observed) // only to find the names to read
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +164,8 @@ func publicationNow(ctx context.Context, w *session.Clusters, targets []sync.Tar
 	return p, nil
 }
 
-// readyToPublish loads the deployment, creates its clients and reads the keys (see Clusters.Targets), without contacting anything.
+// readyToPublish loads the deployment, creates its clients and reads the TSIG keys (see [session.Clusters.Targets]). It makes no network
+// requests.
 func (a *app) readyToPublish(ctx context.Context, attempts int) (*session.Clusters, []sync.Target, error) {
 	w, err := a.session.Open(ctx)
 	if err != nil {
@@ -183,7 +183,6 @@ func (a *app) readyToPublish(ctx context.Context, attempts int) (*session.Cluste
 	return w, targets, nil
 }
 
-// zones returns the plans of all targets.
 func (p *publication) zones() []sync.ZonePlan { return slices.Concat(p.plans...) }
 
 func (p *publication) changes() int {
@@ -196,7 +195,6 @@ func (p *publication) changes() int {
 	return n
 }
 
-// document returns what is printed.
 func (p *publication) document() view.ZonesDocument {
 	doc := view.ZonesDocument{Deployment: p.w.Topology.Metadata.Name, Unread: unread(p.observed)}
 	for _, zone := range p.zones() {
@@ -212,7 +210,6 @@ func (p *publication) document() view.ZonesDocument {
 	return doc
 }
 
-// ownershipOnly counts the names for which only the ownership record changes.
 func ownershipOnly(sets []dns.ChangeSet) int {
 	n := 0
 	for _, s := range sets {
@@ -223,20 +220,20 @@ func ownershipOnly(sets []dns.ChangeSet) int {
 	return n
 }
 
-// shown is an error whose details have been printed already.
+// shown replaces the message of an error whose details were already printed.
 type shown struct {
 	error
 	text string
 }
 
-// Error returns what is still to be said.
+// Error returns the summary.
 func (e shown) Error() string { return e.text }
 
-// Unwrap returns the error itself.
+// Unwrap returns the original error.
 func (e shown) Unwrap() error { return e.error }
 
-// trouble says why not everything is known or may be changed. The exit code is that of the most important reason: refused
-// deletes, then servers, then clusters.
+// trouble returns the most important reason why the plan is incomplete or refused: refused deletions, then DNS server errors, then
+// unreachable clusters.
 func (p *publication) trouble() error {
 	var refused, failed []error
 	for _, zone := range p.zones() {

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// TestTakenOverNamesAreWanted: a misspelt name is reported, instead of a plan in which its obstacle remains.
+// A misspelt name is an error, instead of producing a plan in which the conflict remains.
 func TestTakenOverNamesAreWanted(t *testing.T) {
 	t.Parallel()
 	w := dns.Wanted{

@@ -18,17 +18,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// podAPI is the API server of a cluster with one pod of deployment shop. It can go silent, and can turn out to be that of
-// another cluster.
+// podAPI fakes a cluster with one pod of deployment shop. Tests can make it unreachable or change its UID.
 type podAPI struct {
 	emptyAPI
 	address string
-	record  object                 // the data of the deployment's record; nil: there is no record
-	later   atomic.Pointer[object] // that data, once it has changed
+	record  object                 // data of the state ConfigMap; nil if there is none
+	later   atomic.Pointer[object] // replaces state when set
 	silent  atomic.Bool
 	uid     atomic.Value // string
 
-	leases, astray atomic.Int32 // requests for the writer's Lease, and those while it was another cluster
+	leases, astray atomic.Int32 // all requests for the sync Lease, and those made while the UID was wrong
 }
 
 func (p *podAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -38,7 +37,7 @@ func (p *podAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer := func(status int, body object) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
-		_ = json.NewEncoder(w).Encode(body) // a client that went away needs no answer
+		_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 	}
 	if strings.HasSuffix(r.URL.Path, "/leases/"+regions.WriterName("shop")) {
 		p.leases.Add(1)
@@ -63,7 +62,7 @@ func (p *podAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer(422, object{"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": "Invalid", "code": 422})
 	case r.URL.Query().Get("watch") != "":
 		w.WriteHeader(http.StatusOK)
-		_ = http.NewResponseController(w).Flush() // nothing ever changes
+		_ = http.NewResponseController(w).Flush() // the watch never sends an event
 		<-r.Context().Done()
 	default:
 		answer(200, object{
@@ -81,11 +80,9 @@ func (p *podAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// rightShop is the recorded UID of cluster par2.
 const rightShop = "uid-of-par2"
 
-// shops is a deployment of two clusters with a permanent process, which was started while par2 was silent or its context led to
-// another cluster.
+// shops is a running `dns serve` or `dns sync` process for two clusters. At startup, par2 is unreachable or has the wrong UID.
 type shops struct {
 	*testing.T
 	par1, par2 *podAPI
@@ -98,7 +95,7 @@ func standing(t *testing.T, args ...string) *shops {
 	return standingWhile(t, true, args...)
 }
 
-// standingWhile starts the process while par2 is silent, or while another cluster answers in its place.
+// standingWhile starts the process while par2 has the wrong UID and, optionally, is unreachable.
 func standingWhile(t *testing.T, silent bool, args ...string) *shops {
 	t.Helper()
 	record := object{
@@ -126,7 +123,6 @@ func standingWhile(t *testing.T, silent bool, args ...string) *shops {
 	return s
 }
 
-// eventually waits until a condition is true.
 func (s *shops) eventually(what string, so func() bool) {
 	s.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !so(); time.Sleep(10 * time.Millisecond) {
@@ -136,13 +132,12 @@ func (s *shops) eventually(what string, so func() bool) {
 	}
 }
 
-// tellsOfTheWrongOne reports whether the process has said that the context of par2 leads to another cluster.
 func (s *shops) tellsOfTheWrongOne() bool {
 	return strings.Contains(s.said.String(), rightShop)
 }
 
-// TestServeFollowsARebuiltCluster: a name server starts although another, empty cluster answers in place of one of its
-// clusters. It watches that cluster as soon as somebody has recorded that it was rebuilt.
+// The DNS server starts although one cluster has been replaced by an empty one. It watches that cluster once the state ConfigMap records
+// the rebuild.
 func TestServeFollowsARebuiltCluster(t *testing.T) {
 	t.Parallel()
 	s := standingWhile(t, false, "dns", "serve", "--listen", "127.0.0.1:0")
@@ -165,8 +160,8 @@ func TestServeFollowsARebuiltCluster(t *testing.T) {
 	s.eventually("DNS records of the rebuilt cluster", func() bool { return told("par2") == "NOERROR[10.2.0.4]<nil>" })
 }
 
-// TestServeRecognisesWhoComesBack: a cluster that was silent when a name server started is watched once it answers and is the
-// recorded one. If a wrong context leads to another cluster, the name server says so, and does not publish its pods.
+// A cluster that was unreachable at startup is watched once it is reachable and has the recorded UID. With another UID, the server logs
+// the mismatch and does not publish its pods.
 func TestServeRecognisesWhoComesBack(t *testing.T) {
 	t.Parallel()
 	s := standing(t, "dns", "serve", "--listen", "127.0.0.1:0")
@@ -190,9 +185,8 @@ func TestServeRecognisesWhoComesBack(t *testing.T) {
 	s.eventually("DNS records of the correct cluster", func() bool { return told("par2") == "NOERROR[10.2.0.4]<nil>" })
 }
 
-// TestSyncRecognisesItsHome: a writer whose home cluster is silent writes without the Lease. It uses the Lease once that
-// cluster answers and is the recorded one. A wrong context may lead to the cluster of somebody else, where it must not create a
-// Lease.
+// While the Lease cluster is unreachable, sync writes without the Lease. It uses the Lease once the cluster is reachable and has the
+// recorded UID, and never creates one in another cluster.
 func TestSyncRecognisesItsHome(t *testing.T) {
 	t.Parallel()
 	s := standing(t, "dns", "sync", "--home", "par2")

@@ -17,14 +17,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// serveOptions are the flags of `dns serve`.
 type serveOptions struct {
 	manifests bool
-	cluster   string // whose manifests to print; empty: all
+	cluster   string // for --manifests; empty means all
 	inCluster inClusterOptions
 }
 
-// serveCmd is one call of `quorate dns serve`.
 type serveCmd struct{ *app }
 
 func serveCommand(a *app) *cobra.Command {
@@ -62,7 +60,7 @@ func serveCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// serve chooses between the three things that the command can do, and refuses flags that would have no effect.
+// serve rejects flags that would have no effect, and then prints the manifests or runs the in-cluster or standalone server.
 func (a serveCmd) serve(cmd *cobra.Command, o serveOptions) error {
 	needs := map[string]string{"cluster": "manifests", "credentials": "in-cluster", "service": "in-cluster"}
 	for _, flag := range []string{"cluster", "credentials", "service"} {

@@ -11,7 +11,7 @@ import (
 	"strconv"
 )
 
-// flagProblems returns all problems with the flags of a permanent name server that can be found without contacting anything.
+// flagProblems returns all problems with the flags of a standalone DNS server that can be found offline.
 func (o inClusterOptions) flagProblems() error {
 	return errors.Join(
 		hostPort("--listen", o.listen, "127.0.0.1:5300"),
@@ -20,7 +20,7 @@ func (o inClusterOptions) flagProblems() error {
 	)
 }
 
-// hostPort checks an address to listen on; empty: none.
+// hostPort accepts host:port or an empty address.
 func hostPort(flag, address, example string) error {
 	if address == "" {
 		return nil
@@ -35,11 +35,10 @@ func hostPort(flag, address, example string) error {
 	return nil
 }
 
-// stateBegins is how a file written for --state begins.
+// stateBegins is the start of every file written for --state.
 const stateBegins = `{"format_version":`
 
-// keeps says why the file of --state cannot be meant: its directory does not exist, or it contains something else, which would
-// be overwritten.
+// keeps rejects a --state path whose directory does not exist, or that would overwrite an unrelated file.
 func (o standingOptions) keeps() error {
 	if o.state == "" {
 		return nil

@@ -27,8 +27,7 @@ spec:
   regions: [{name: paris, clusters: [{name: par1, replicas: 3}]}]
 `
 
-// TestStandingBeginsWithoutTheMute: one cluster accepts every packet but never answers. A name server that is started then
-// answers for the other clusters, and from its state, long before requests to that cluster time out; and a writer writes.
+// A cluster accepts connections but never responds. Both commands report the timeout and start without it.
 func TestStandingBeginsWithoutTheMute(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"dns", "serve", "--listen", "127.0.0.1:0"}, {"dns", "sync", "--no-lease"}} {
@@ -56,7 +55,7 @@ func beginsWithoutTheMute(t *testing.T, args []string) {
 		code <- p.run(ctx, append(args, "-f", topology, "--kubeconfig", kubeconfig))
 		_ = narration.Close()
 	}()
-	const begun = "shop.db.example.com." // both the server and the writer name the zone
+	const begun = "shop.db.example.com." // both commands print the zone when they start
 	var all strings.Builder
 	for line := make([]byte, 4096); ; {
 		n, err := said.Read(line)
@@ -77,7 +76,7 @@ func beginsWithoutTheMute(t *testing.T, args []string) {
 	}
 }
 
-// If an address cannot be used, the advice names the flag that sets another one, for every kind of server.
+// The hint names the flag that sets the address.
 func TestAdviceOnTakenAddresses(t *testing.T) {
 	topology := &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{DNS: regions.DNS{Zone: "bank.db.example.com"}},

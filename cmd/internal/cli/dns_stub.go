@@ -15,14 +15,13 @@ import (
 	"quorate.dev/quorate/dns/stub"
 )
 
-// stubOptions are the flags of `dns stub`.
 type stubOptions struct {
 	flavour   string
 	clusters  []string
-	to        []string // servers of the zone
+	to        []string // DNS servers of the zone
 	chain     bool
-	addresses []string // CLUSTER=IP[:PORT] of the clusters' DNS
-	corefile  string   // a file instead of the live ConfigMap
+	addresses []string // CLUSTER=IP[:PORT] of each cluster's DNS
+	corefile  string   // a file to edit instead of the live ConfigMap
 	values    string   // a file with the configuration values of the EKS add-on
 	configMap string
 	apply     bool
@@ -32,7 +31,6 @@ type stubOptions struct {
 	approved  bool
 }
 
-// stubCmd is one call of `quorate dns stub`.
 type stubCmd struct{ *app }
 
 func stubCommand(a *app) *cobra.Command {
@@ -94,7 +92,7 @@ func flavourNames() string {
 	return strings.Join(names, ", ")
 }
 
-// validate refuses flags that contradict one another.
+// validate rejects conflicting flags.
 func (o stubOptions) validate(inTerminal bool) error {
 	offline := o.corefile != "" || o.values != ""
 	flavour := stub.Flavour(cmp.Or(o.flavour, string(stub.Corefile)))
@@ -155,7 +153,7 @@ func (a stubCmd) dnsStub(ctx context.Context, o stubOptions) error {
 	return a.applyStub(ctx, parts, o)
 }
 
-// applyStub writes the edits of all clusters, or of none if one is refused.
+// applyStub writes the edits to all clusters, or to none if any edit is refused.
 func (a stubCmd) applyStub(ctx context.Context, parts stubParts, o stubOptions) error {
 	if err := parts.refused(); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stubOffline prints a file with the entry of one cluster added.
+// stubOffline prints the --corefile or --values file with one cluster's stub domain entry added or removed.
 func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 	if a.json() {
 		return failure.Advise(failure.Invalid(errors.New("--corefile and --values print the edited file and do not support JSON output")),
@@ -60,7 +60,7 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 	return nil
 }
 
-// planFiles plans the edit of the named files. The result of the edit is the whole file.
+// planFiles plans the edit of the local file. The edit's After field holds the whole file.
 func (o stubOptions) planFiles(ctx context.Context, wish clusterdns.Wish, cluster string, entry stub.Entry) (stub.Edit, error) {
 	in := stub.Input{
 		Flavour: stub.Corefile, Entry: entry, Remove: o.remove, Force: o.force, Own: wish.Servers[cluster],
@@ -98,7 +98,7 @@ func (o stubOptions) planFiles(ctx context.Context, wish clusterdns.Wish, cluste
 	return edit, nil
 }
 
-// readStubFile reads the file of a flag as UTF-8. Windows sometimes saves text as UTF-16.
+// readStubFile reads the file named by a flag, and converts it to UTF-8. Windows sometimes saves text as UTF-16.
 func readStubFile(ctx context.Context, flag, path string) (text string, notes []string, err error) {
 	data, err := session.ReadFile(ctx, path)
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// The messages about the entries of several clusters, and the exit codes.
 func TestStubWords(t *testing.T) {
 	t.Parallel()
 	part := func(cluster string, flavour stub.Flavour, edit stub.Edit) *clusterdns.Part {
@@ -67,7 +66,7 @@ func TestStubWords(t *testing.T) {
 	golden.Assert(t, said.String(), "stub-words.golden")
 }
 
-// runWithOneSilent runs a command with a topology of two clusters, one of which does not answer.
+// runWithOneSilent runs a command against two clusters, one of which is unreachable.
 func runWithOneSilent(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	kubeconfig := kubeconfigOf(t, map[string]string{
@@ -85,7 +84,7 @@ func runWithOneSilent(t *testing.T, args ...string) (stdout, stderr string, code
 	return out.String(), told.String(), cmd.ProcessState.ExitCode()
 }
 
-// TestChainWantsTheRecord: without the record, a new cluster does not know which replicas are behind the seed names.
+// Without the state ConfigMap, the replicas behind the seed DNS names are unknown.
 func TestChainWantsTheRecord(t *testing.T) {
 	t.Parallel()
 	out, told, code := runWithOneSilent(t, "dns", "stub", "--chain", "--dns-address", "use1=192.0.2.1", "--dns-address", "usw1=192.0.2.2")
@@ -94,7 +93,7 @@ func TestChainWantsTheRecord(t *testing.T) {
 	}
 }
 
-// TestSilenceIsToldOnce: the reason why a cluster does not answer is beside its name, and not repeated in the error.
+// The reason is printed next to the cluster, and is not repeated in the error.
 func TestSilenceIsToldOnce(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"status"}, {"dns", "stub", "--to", "192.0.2.53"}} {

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// wish returns what the flags ask for in the deployment's clusters.
+// wish converts the flags to a request for the deployment's clusters.
 func (o stubOptions) wish(d *session.Deployment) (clusterdns.Wish, error) {
 	out := clusterdns.Wish{
 		Clusters: slices.DeleteFunc(d.Names(), func(name string) bool { return len(o.clusters) > 0 && !slices.Contains(o.clusters, name) }),
@@ -52,7 +52,7 @@ func (o stubOptions) wish(d *session.Deployment) (clusterdns.Wish, error) {
 	return out, nil
 }
 
-// stubEntries returns the entry that the DNS of each cluster should have.
+// stubEntries returns the desired stub domain entry of each selected cluster.
 func stubEntries(d *session.Deployment, wish clusterdns.Wish, slots []regions.ReplicaID) (map[string]stub.Entry, error) {
 	out, services := map[string]stub.Entry{}, map[string]string{}
 	for _, name := range d.Names() {

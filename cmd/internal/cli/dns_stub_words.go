@@ -15,13 +15,13 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// stubParts has the entries of all clusters in question, in rollout order.
+// stubParts holds the planned stub domain edits of the selected clusters, in rollout order.
 type stubParts struct {
 	deployment, zone string
 	parts            []*clusterdns.Part
 }
 
-// stubParts reads the configuration of the clusters, and plans the edits.
+// stubParts reads the cluster DNS configurations and plans the edits.
 func (a stubCmd) stubParts(ctx context.Context, o stubOptions) (stubParts, error) {
 	w, observed, err := a.session.Look(ctx, false)
 	if err != nil {
@@ -46,7 +46,7 @@ func (a stubCmd) stubParts(ctx context.Context, o stubOptions) (stubParts, error
 	return stubParts{w.Topology.Metadata.Name, w.Topology.Spec.DNS.Zone, clusterdns.Plan(ctx, w.ByName, wish, entries)}, ctx.Err()
 }
 
-// named returns the clusters for which the condition is true, each once.
+// named returns the clusters that have a matching edit, without duplicates.
 func (s stubParts) named(so func(stub.Part) bool) []string {
 	var names []string
 	for _, p := range s.parts {
@@ -57,7 +57,6 @@ func (s stubParts) named(so func(stub.Part) bool) []string {
 	return names
 }
 
-// verdict returns the verdict on all of them together.
 func (s stubParts) verdict() stub.Verdict {
 	var parts []stub.Part
 	for _, p := range s.parts {
@@ -66,7 +65,6 @@ func (s stubParts) verdict() stub.Verdict {
 	return stub.Judge(parts)
 }
 
-// show prints all clusters.
 func (s stubParts) show(a *app, o stubOptions) error {
 	shown := view.NewStub(s.deployment, s.zone)
 	for _, p := range s.parts {
@@ -90,7 +88,7 @@ func (s stubParts) show(a *app, o stubOptions) error {
 	return nil
 }
 
-// written says when the cluster's DNS uses what was written.
+// written reports a completed write, and when the cluster DNS will load it.
 func written(p *clusterdns.Part) string {
 	if p.Edit.Restart {
 		return fmt.Sprintf("%s: updated %s; restart the CoreDNS pods to load the change (the reload plugin is not enabled)\n",
@@ -99,7 +97,7 @@ func written(p *clusterdns.Part) string {
 	return fmt.Sprintf("%s: updated %s; the cluster DNS loads the change within about two minutes\n", p.Cluster, p.Config)
 }
 
-// silent returns the error for clusters that did not answer. The view has shown why.
+// silent names the unreachable clusters. The view has already printed the reasons.
 func (s stubParts) silent() error {
 	names := s.named(func(p stub.Part) bool { return p.Silent != nil })
 	if len(names) == 0 {
@@ -109,7 +107,7 @@ func (s stubParts) silent() error {
 		", ")))
 }
 
-// refused returns the error for parts that must not be written. The view has shown why.
+// refused returns the error for edits that --apply must not write, including those to provider-managed DNS.
 func (s stubParts) refused() error {
 	if s.verdict() != stub.AddOnWrites {
 		return s.blocked()
@@ -120,7 +118,7 @@ func (s stubParts) refused() error {
 	return failure.Advise(err, words.instead+s.others())
 }
 
-// others says how to write the entry for the other clusters, if there are any to be written.
+// others returns the commands that write the edits that are not provider-managed, or "" if there are none.
 func (s stubParts) others() string {
 	byAddOn := s.named(stub.Part.ByAddOn)
 	writable := func(p stub.Part) bool { return p.Changes() && !p.ByAddOn() }
@@ -138,7 +136,7 @@ func (s stubParts) others() string {
 	return out.String()
 }
 
-// blocked returns the error for clusters in which nobody may write or remove the entry.
+// blocked names the clusters in which the entry cannot be safely written or removed.
 func (s stubParts) blocked() error {
 	names := s.named(stub.Part.Refused)
 	if len(names) == 0 {
@@ -148,7 +146,7 @@ func (s stubParts) blocked() error {
 		"above (nothing was changed)", strings.Join(names, ", "))), "fix these problems, or select other clusters with --cluster")
 }
 
-// unsettled returns the error for clusters in which the entry is missing or wrong.
+// unsettled names the clusters in which the entry is missing or incorrect.
 func (s stubParts) unsettled() error {
 	names := s.named(stub.Part.Unsettled)
 	if len(names) == 0 {
@@ -158,7 +156,6 @@ func (s stubParts) unsettled() error {
 		"review `quorate dns stub`, then write the entry with `quorate dns stub --apply`")
 }
 
-// next says what to do with what was shown.
 func (s stubParts) next(a *app, o stubOptions) {
 	verb := "write"
 	if o.remove {
@@ -175,11 +172,11 @@ func (s stubParts) next(a *app, o stubOptions) {
 		fmt.Fprintln(a.err, "nothing was changed. To make the change, "+strings.Join(ways, ". Also ")+s.others())
 	case stub.Writable:
 		fmt.Fprintf(a.err, "nothing was changed; re-run with --apply to %s the stub domain entry\n", verb)
-	case stub.Refused, stub.Settled: // the error says it, or there is nothing to do
+	case stub.Refused, stub.Settled: // the error has the hint, or there is nothing to do
 	}
 }
 
-// carriedWords are the words about an entry that people have to write into another place themselves.
+// carriedWords holds the messages for a provider-managed cluster DNS, where the user must add the entry.
 type carriedWords struct{ why, instead, next string }
 
 func carried(f stub.Flavour) carriedWords {

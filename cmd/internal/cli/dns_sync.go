@@ -21,15 +21,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// syncOptions are the flags of dns sync.
 type syncOptions struct {
-	alone  bool   // without a Lease
-	home   string // the cluster of the Lease
+	alone  bool
+	home   string
 	health string
 	zones  dns.Options
 }
 
-// syncCmd is one call of `quorate dns sync`.
 type syncCmd struct{ *app }
 
 func dnsSyncCommand(a *app) *cobra.Command {
@@ -108,7 +106,7 @@ func (a syncCmd) dnsSync(ctx context.Context, o syncOptions) error {
 	return group.Wait()
 }
 
-// tellBegin names the clusters that do not answer, and says what is written if no writer has to be elected first.
+// tellBegin lists the unreachable clusters and, if leader election is disabled, the zones being synced.
 func (a syncCmd) tellBegin(observed []planner.Observation, elector sync.Elector, targets []sync.Target) {
 	for _, o := range observed {
 		if o.Unreachable != "" {
@@ -121,7 +119,6 @@ func (a syncCmd) tellBegin(observed []planner.Observation, elector sync.Elector,
 	}
 }
 
-// check refuses flags that cannot be meant this way.
 func (o syncOptions) check() error {
 	if o.alone && o.home != "" {
 		return failure.Advise(failure.Invalid(errors.New("--lease-cluster and --no-lease cannot be used together")),
@@ -134,7 +131,7 @@ func (o syncOptions) check() error {
 	return nil
 }
 
-// homeOf returns the cluster whose Lease elects the writer. It is empty if there is no election.
+// homeOf returns the cluster that holds the leader election Lease, or "" with --no-lease.
 func (o syncOptions) homeOf(w *session.Clusters) (string, error) {
 	if o.alone {
 		return "", nil
@@ -147,7 +144,7 @@ func (o syncOptions) homeOf(w *session.Clusters) (string, error) {
 	return home, nil
 }
 
-// elector returns the elector of the home cluster, or nil if there is no election.
+// elector returns nil if leader election is disabled.
 func (a syncCmd) elector(w *session.Clusters, name string, known *session.Recognised, targets []sync.Target) (sync.Elector, error) {
 	if name == "" {
 		return nil, nil
@@ -163,7 +160,6 @@ func (a syncCmd) elector(w *session.Clusters, name string, known *session.Recogn
 	}}, nil
 }
 
-// turnText says which process writes from now on.
 func turnText(turn sync.Turn, home, lease, leader, writes string) string {
 	switch turn {
 	case sync.Runs:
@@ -183,7 +179,7 @@ func turnText(turn sync.Turn, home, lease, leader, writes string) string {
 	return string(turn)
 }
 
-// writes says which zones are kept up to date, and on which servers.
+// writes lists the DNS zones that are synced to each server.
 func writes(targets []sync.Target) string {
 	var lines []string
 	for _, t := range targets {

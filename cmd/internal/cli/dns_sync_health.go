@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// metric is one of the writer's metrics, with a value for each zone.
+// metric is a Prometheus metric with one value per DNS zone.
 type metric struct {
 	name, kind, help string
 	value            func(sync.ZoneStatus) float64
@@ -77,7 +77,7 @@ func metrics() []metric {
 	}
 }
 
-// writerMetrics serves the state of the writer in the text format of Prometheus, version 0.0.4.
+// writerMetrics serves the sync status in the Prometheus text format, version 0.0.4.
 func writerMetrics(status func() sync.Status) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// TestWriterMetrics: the metrics for which the reference sets alerts exist, and distinguish a correct zone from a wrong one.
+// Every documented metric exists, and the values distinguish a zone that is in sync from one that is not.
 func TestWriterMetrics(t *testing.T) {
 	t.Parallel()
 	status := sync.Status{Leading: true, Zones: []sync.ZoneStatus{

@@ -18,15 +18,13 @@ import (
 	"quorate.dev/quorate/dns/matrix"
 )
 
-// verifyOptions are the flags of dns verify.
 type verifyOptions struct {
 	resolvers    []string
 	fromClusters bool
-	addresses    bool // check only the addresses
+	addresses    bool // check only A and AAAA records
 	wait         time.Duration
 }
 
-// verifyCmd is one call of `quorate dns verify`.
 type verifyCmd struct{ *app }
 
 func verifyCommand(a *app) *cobra.Command {
@@ -120,8 +118,8 @@ func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
 	return session.SilenceShown(observed)
 }
 
-// notRight returns the error for wrong answers, or for places that could not be asked if nothing else is wrong. updated says
-// that there are also zones on other name servers.
+// notRight returns the error for incorrect answers or, if there are none, for servers and replicas that could not be queried. usesRFC2136
+// is true if quorate also updates zones on external DNS servers.
 func notRight(doc matrix.Document, updated bool) error {
 	what := "some DNS names do not resolve correctly; see the incorrect answers above"
 	if len(doc.Holes) == 0 {
@@ -130,9 +128,9 @@ func notRight(doc matrix.Document, updated bool) error {
 	return failure.Advise(errors.New(what), mendHoles(doc, updated))
 }
 
-// mendHoles says what to do about wrong or missing answers.
+// mendHoles returns the next step after incorrect or missing answers.
 func mendHoles(doc matrix.Document, updated bool) string {
-	bare, dead := 0, 0 // places without a tool for lookups, and others that cannot be asked
+	bare, dead := 0, 0
 	for _, row := range doc.Rows {
 		switch {
 		case strings.Contains(row.Problem, nameservers.NoLookupTool):

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/dns/matrix"
 )
 
-// If an image has no tool for lookups, it is no use to advise running the same command again.
+// If the image has no DNS lookup tool, the hint must not be to re-run the same command.
 func TestNotRight(t *testing.T) {
 	t.Parallel()
 	row := func(problem string) matrix.Row { return matrix.Row{Problem: problem} }

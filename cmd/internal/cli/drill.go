@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// drillCmd is one call of a command below `quorate drill`.
 type drillCmd struct{ *app }
 
 func drillCommand(a *app) *cobra.Command {
@@ -74,7 +73,7 @@ func (a drillCmd) revert(ctx context.Context) error {
 	return session.SilenceShown(observed)
 }
 
-// pendingRevert is the error if something that a drill broke could not be repaired.
+// pendingRevert reports that an injected failure could not be removed.
 type pendingRevert struct{ error }
 
 func (p pendingRevert) Unwrap() error { return p.error }

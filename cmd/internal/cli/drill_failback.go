@@ -12,13 +12,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// failback brings back a region that the drill has evacuated, if its run ended before that. It returns the errors of both.
+// failback restores the region that a drill evacuated, if the run failed before doing so. It returns the errors of both the run and the
+// restore.
 func (a drillCmd) failback(ctx context.Context, w *session.Clusters, plan *planner.Plan, region string, failed error) error {
 	if failed == nil || region == "" {
 		return failed
 	}
 	brought, err := a.bringBack(ctx, w, region, plan.Leaving())
-	if err == nil && brought { // the state that the failure describes is over
+	if err == nil && brought { // the state described by the run's error no longer applies
 		if stopped, ok := errors.AsType[*rollout.Stopped](failed); ok {
 			failed = stopped.Err
 		}

@@ -19,7 +19,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// drillNamed returns the drill that an argument names. If that is a file, it sets the flags that the command line leaves out.
+// drillNamed returns the drill type for an argument that is a type or a drill file. A file's fields set the flags that are not on the
+// command line.
 func drillNamed(cmd *cobra.Command, argument string) (string, error) {
 	if slices.Contains(presetNames(), argument) {
 		return argument, nil
@@ -38,12 +39,12 @@ func drillNamed(cmd *cobra.Command, argument string) (string, error) {
 	return name, nil
 }
 
-// asked returns the flags about how a drill is run, as opposed to what the drill is.
+// asked returns the flags that control how a drill is run. They are not part of its definition.
 func asked() []string {
 	return []string{"auto-approve", "dry-run", "report", "notify-command", runBackupCommand, "help"}
 }
 
-// readDrill sets the flags that a file names, and returns the name of its drill. All problems are reported together.
+// readDrill sets flags from the fields of a drill file, and returns the drill type. It reports all problems together.
 func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var fields map[string]yaml.Node
@@ -88,7 +89,7 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 	return name, problems.ErrorOrNil()
 }
 
-// setFlag sets the flag of a field to a value, or to each value of a list if it may be repeated.
+// setFlag sets the flag for a drill file field. A repeatable flag accepts a list.
 func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
 	flag, values := flags.Lookup(drillFlag(name)), []*yaml.Node{&value}
 	if _, repeats := flag.Value.(pflag.SliceValue); repeats && value.Kind == yaml.SequenceNode {
@@ -105,7 +106,7 @@ func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
 	return nil
 }
 
-// rightValue says what to write instead of a value that a flag did not accept.
+// rightValue describes the valid values of a flag that rejected value.
 func rightValue(flag *pflag.Flag, value string) string {
 	switch flag.Value.Type() {
 	case "duration":

@@ -11,10 +11,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// preset is a drill that has a name.
+// preset defines a named drill, such as region-loss.
 type preset struct {
-	part  fleet.Part    // what is lost
-	fault planner.Fault // how; empty: the region leaves and comes back in good order
+	part  fleet.Part    // what fails: a region, a zone or a replica
+	fault planner.Fault // empty means graceful evacuation and restore
 }
 
 func presets() map[string]preset {
@@ -31,7 +31,6 @@ func presets() map[string]preset {
 
 func presetNames() []string { return slices.Sorted(maps.Keys(presets())) }
 
-// drillArgument describes the argument of commands about one drill.
 func drillArgument() string {
 	return "one drill type (" + strings.Join(presetNames(), ", ") + ") or drill file"
 }
@@ -47,7 +46,7 @@ func drillOf(p preset, loss fleet.Loss, o drillOptions) planner.Drill {
 	return d
 }
 
-// lossFor returns what a drill should take away.
+// lossFor resolves the --lose target for a drill type.
 func lossFor(t *regions.Topology, name, lost string) (fleet.Loss, error) {
 	part := presets()[name].part
 	var known []string

@@ -34,7 +34,7 @@ func drillReportCommand(a *app) *cobra.Command {
 	}
 }
 
-// recorded shows something about the drills that the clusters have recorded.
+// recorded reads the state of the clusters and passes it to show.
 func (a drillCmd) recorded(ctx context.Context, show func(view.Terms, []regions.ClusterState)) error {
 	w, observed, err := a.session.Look(ctx, false)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// drilledAPI is a cluster in which a killed drill keeps pods away. It counts the writes that are no dry run.
+// drilledAPI fakes a cluster in which a killed drill still blocks pods. It counts writes other than dry runs.
 type drilledAPI struct {
 	emptyAPI
 	writes *atomic.Int32
@@ -21,7 +21,7 @@ type drilledAPI struct {
 
 func (d drilledAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet {
-		if options, err := io.ReadAll(r.Body); err != nil || !bytes.Contains(options, []byte("All")) { // in JSON or protobuf
+		if options, err := io.ReadAll(r.Body); err != nil || !bytes.Contains(options, []byte("All")) { // dryRun=All, in JSON or protobuf
 			d.writes.Add(1)
 		}
 	}

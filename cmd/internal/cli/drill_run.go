@@ -19,12 +19,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// drillOptions are the flags of drill run.
 type drillOptions struct {
 	lose                   string
 	lasts, watch, recovers time.Duration
 	asks                   []string
-	most                   int // replicas that the drill may hit; 0: any number
+	most                   int // 0 means no limit
 	writes                 bool
 	writesLost             int
 	unavailable            bool
@@ -69,7 +68,6 @@ func (o drillOptions) check() error {
 	return problems.ErrorOrNil()
 }
 
-// longestDrill is longer than anybody watches a drill.
 const longestDrill = 24 * time.Hour
 
 func drillRunCommand(a *app) *cobra.Command {
@@ -172,16 +170,16 @@ func (a drillCmd) run(ctx context.Context, name string, o drillOptions) error {
 		},
 	})
 	if found.Run == "" {
-		return err // there was no run
+		return err // the run never started
 	}
 	err = a.failback(ctx, p.w, p.plan, evacuates, err)
 	if found.Times.Struck.IsZero() {
-		return err // there was no drill
+		return err // no failure was injected
 	}
 	return a.judge(ctx, p.w, name, expected, o, found, err)
 }
 
-// loss returns what the drill should take away, if that is allowed.
+// loss returns the failure to inject, and enforces --max-replicas.
 func (a drillCmd) loss(ctx context.Context, name string, o drillOptions) (fleet.Loss, error) {
 	read, err := a.session.Declare(ctx)
 	if err != nil {
@@ -198,7 +196,7 @@ func (a drillCmd) loss(ctx context.Context, name string, o drillOptions) (fleet.
 	return loss, nil
 }
 
-// audited returns the replica through which the drill writes, or nil if it does not write.
+// audited returns an unaffected replica through which to send test writes, or nil without --write.
 func audited(w *session.Clusters, loss fleet.Loss, o drillOptions) *regions.ReplicaID {
 	for _, r := range w.Topology.Replicas() {
 		if o.writes && !slices.Contains(loss.Replicas, r.ID) {
@@ -208,7 +206,7 @@ func audited(w *session.Clusters, loss fleet.Loss, o drillOptions) *regions.Repl
 	return nil
 }
 
-// probesFor returns probes that ask the database in every region that stays, and the given addresses from this machine.
+// probesFor returns a database probe for each unaffected region, and the probes for the --probe addresses.
 func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.Probe, error) {
 	probes := w.Database().Probes(loss.Replicas, o.recovers)
 	var problems *multierror.Error
@@ -233,8 +231,8 @@ func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.P
 	return probes, nil
 }
 
-// expect rehearses the loss on a model of the topology, and says how that ended. With some faults the replicas run on and still
-// reach one another; then there is nothing to rehearse.
+// expect simulates the failure, and prints and returns the expected outcome. DNS and API faults are not simulated, because the replicas
+// keep running and can still reach each other.
 func (a drillCmd) expect(ctx context.Context, w *session.Clusters, fault planner.Fault, loss fleet.Loss, o drillOptions) string {
 	if fault == planner.FaultNames || fault == planner.FaultAPI {
 		const expected = "The replicas keep running, and clients are unaffected as long as no replica restarts."

@@ -43,7 +43,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 		},
 	}
 	o.flags(cmd)
-	expectNodesFlag(cmd, a) // for the runs
+	expectNodesFlag(cmd, a) // passed on to the scheduled runs
 	s.flags(cmd, "quorate-drill-DEPLOYMENT", "quorate-drills")
 	for _, name := range []string{"auto-approve", "dry-run"} {
 		cmd.Flags().Bool(name, false, "ignored: scheduled drills never prompt")
@@ -52,7 +52,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// drillFields returns a drill as the fields of a file, from what the command line and a file gave.
+// drillFields converts the flags that are set to the fields of a drill file.
 func drillFields(flags *pflag.FlagSet, name string) map[string]any {
 	out := map[string]any{"drill": name}
 	flags.VisitAll(func(f *pflag.Flag) {

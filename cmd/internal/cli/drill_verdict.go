@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// judge ends a drill with a verdict, which the clusters record.
+// judge evaluates a drill against its objectives, prints the verdict and records it in the clusters.
 func (a drillCmd) judge(
 	ctx context.Context, w *session.Clusters, name, expected string, o drillOptions, found session.Drilled, failed error,
 ) error {
@@ -67,7 +67,7 @@ func drillNote(who string, o drillOptions, found session.Drilled) regions.DrillN
 	return out
 }
 
-// failedDrill is the error for a drill that did not pass. The view has printed why.
+// failedDrill reports a drill that did not pass. The view has already printed the reasons.
 type failedDrill struct{ verdict drill.Verdict }
 
 func (f failedDrill) Error() string { return "the drill " + f.verdict.String() }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// changesNothing are the commands without --dry-run, each with the reason why it needs none.
+// changesNothing maps each command without --dry-run to the reason why it needs none.
 func changesNothing() map[string]string {
 	const (
 		reads  = "it only reads"
@@ -23,7 +23,7 @@ func changesNothing() map[string]string {
 	}
 }
 
-// Every command that changes something has --dry-run. A new command needs the flag, or a line above.
+// A new command needs either --dry-run or an entry in commandsExemptFromDryRun.
 func TestCommandsThatChangeSomethingHaveADryRun(t *testing.T) {
 	reasons := changesNothing()
 	for _, cmd := range everyCommand(commandTree()) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// emptyAPI is the API server of a cluster with three nodes, one in each zone, a StorageClass and nothing else. It answers what
-// init, preflight checks and plans ask, and refuses writes.
+// emptyAPI fakes a cluster that has only a StorageClass and three nodes, one per zone. It serves the requests of init, preflight and
+// plan, and rejects writes.
 type emptyAPI struct{ name, region, version string }
 
 type object = map[string]any
@@ -25,7 +25,7 @@ func (e emptyAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func writeJSON(w http.ResponseWriter, status int, body object) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // a client that went away needs no answer
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
 func (e emptyAPI) answer(r *http.Request) (int, object) {
@@ -105,7 +105,7 @@ func (e emptyAPI) nodes() []object {
 	return out
 }
 
-// emptyClusters starts three such API servers, and returns a kubeconfig for all of them.
+// emptyClusters starts three empty clusters, and returns the path of their kubeconfig.
 func emptyClusters(t *testing.T, version string) (kubeconfig string) {
 	t.Helper()
 	servers := map[string]string{}
@@ -115,7 +115,6 @@ func emptyClusters(t *testing.T, version string) (kubeconfig string) {
 	return kubeconfigOf(t, servers)
 }
 
-// serverOf starts an API server, and returns its URL.
 func serverOf(t *testing.T, api http.Handler) (url string) {
 	t.Helper()
 	server := httptest.NewServer(api)
@@ -123,7 +122,7 @@ func serverOf(t *testing.T, api http.Handler) (url string) {
 	return server.URL
 }
 
-// kubeconfigOf returns a kubeconfig with a context for each API server, by name.
+// kubeconfigOf writes a kubeconfig with one context for each named server URL.
 func kubeconfigOf(t *testing.T, servers map[string]string) (path string) {
 	t.Helper()
 	clusters, contexts := "", ""
@@ -135,7 +134,6 @@ func kubeconfigOf(t *testing.T, servers map[string]string) (path string) {
 		contexts)
 }
 
-// fileOf writes a file in a directory of its own.
 func fileOf(t *testing.T, name, text string) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), name)

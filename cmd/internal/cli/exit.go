@@ -11,23 +11,23 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Exit codes, append-only.
+// Exit codes. Existing values must never change.
 const (
 	ExitOK          = 0
 	ExitError       = 1
 	ExitPending     = 2  // changes pending, only with --detailed-exitcode
 	ExitInvalid     = 10 // invalid input
-	ExitLocked      = 11 // another run has the lock
+	ExitLocked      = 11 // another run holds the lock
 	ExitUnsafe      = 12 // refused as unsafe
 	ExitDrill       = 13 // a drill did not pass
 	ExitAborted     = 14 // stopped or aborted by a signal
-	ExitRevert      = 15 // what a drill broke could not be repaired
-	ExitStale       = 16 // a saved plan that no longer fits
-	ExitUnreachable = 17 // a cluster cannot be reached
-	ExitClient      = 18 // the database's own client failed
+	ExitRevert      = 15 // an injected failure could not be removed
+	ExitStale       = 16 // the inputs of a saved plan have changed
+	ExitUnreachable = 17 // a cluster is unreachable
+	ExitClient      = 18 // the database client failed
 )
 
-// pendingChanges is not a failure: only the exit code reports it, for --detailed-exitcode.
+// pendingChanges is not a failure and is never printed. It only selects the exit code for --detailed-exitcode.
 type pendingChanges struct{}
 
 func (pendingChanges) Error() string { return "changes are pending" }

@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
-// replaceFile changes the content of a file from before to after atomically: whatever happens meanwhile, the file has one or
-// the other. A symbolic link stays, and the file that it leads to is replaced. The file keeps its mode, and its owner if that
-// is allowed. If somebody else has changed the file meanwhile, it is left alone.
+// replaceFile atomically replaces the content of a file, and fails if the content is no longer before. It follows symlinks, and preserves
+// the mode and, if permitted, the owner.
 func replaceFile(path string, before, after []byte) error {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -31,7 +30,7 @@ func replaceFile(path string, before, after []byte) error {
 	if err != nil {
 		return fmt.Errorf("cannot write %s (the file was not changed): %w", path, err)
 	}
-	defer pending.Discard() // after Replace there is nothing left to discard
+	defer pending.Discard() // a no-op after Replace
 	now, err := os.ReadFile(target)
 	switch {
 	case err != nil:
@@ -45,10 +44,10 @@ func replaceFile(path string, before, after []byte) error {
 	return atomicfile.SyncDir(filepath.Dir(target))
 }
 
-// createFile creates a file atomically, and never overwrites one.
+// createFile creates a file with mode 0644, and never overwrites one.
 func createFile(path string, data []byte) error { return createFileAs(path, data, 0o644) }
 
-// createFileAs does the same with a mode. Until the file is complete, only its owner can read it.
+// createFileAs is createFileAtomically with a given mode. Until the file is complete, only its owner can read it.
 func createFileAs(path string, data []byte, mode fs.FileMode) error {
 	pending, err := atomicfile.Prepare(path, data, func(f *os.File) error { return f.Chmod(mode) })
 	if err != nil {
@@ -64,7 +63,6 @@ func createFileAs(path string, data []byte, mode fs.FileMode) error {
 	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
-// existingFile is the error instead of overwriting a file.
 func existingFile(path string) error {
 	return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten. Move the file, or choose another path with "+
 		"--output-file", path))

@@ -7,5 +7,5 @@ import (
 	"os"
 )
 
-// keepOwner does nothing on systems where files have no Unix owner.
+// keepOwner does nothing on systems without Unix file ownership.
 func keepOwner(*os.File, fs.FileInfo) {}

@@ -64,7 +64,6 @@ func TestCreateFileNeverOverwrites(t *testing.T) {
 	expectNothingBeside(t, file)
 }
 
-// expectNothingBeside checks that no temporary file was left.
 func expectNothingBeside(t *testing.T, file string) {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(file))
@@ -73,7 +72,7 @@ func expectNothingBeside(t *testing.T, file string) {
 	}
 }
 
-// On a terminal init asks for what the flags do not say, and only for that. An empty line stands for the default.
+// init prompts only for values that no flag sets. An empty line selects the default.
 func TestCompleteAsks(t *testing.T) {
 	for name, test := range map[string]struct {
 		given, want discover.Choices

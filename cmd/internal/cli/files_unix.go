@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// keepOwner gives a file the owner of the one that it replaces, if this process may do that.
+// keepOwner gives f the owner of the file that it replaces, if permitted.
 func keepOwner(f *os.File, of fs.FileInfo) {
 	if stat, ok := of.Sys().(*syscall.Stat_t); ok {
-		_ = f.Chown(int(stat.Uid), int(stat.Gid)) // only root may give files away; other users own the files that they edit
+		_ = f.Chown(int(stat.Uid), int(stat.Gid)) // only root can change the owner; other users usually own the file already
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// finalizeCmd is one call of `quorate finalize`.
 type finalizeCmd struct{ *app }
 
 func finalizeCommand(a *app) *cobra.Command {

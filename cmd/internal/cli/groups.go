@@ -13,8 +13,7 @@ import (
 // firstExample matches the first command of an example, with its continuation lines.
 var firstExample = regexp.MustCompile(`(?m)^ +[^#\s](.*\\\n)*.*`)
 
-// describeGroup gives a command that only has subcommands the rest of what `--help` needs beside its one line. The list of
-// subcommands comes from helpText.
+// describeGroup derives the description and examples of a command that only has subcommands. helpText adds the list of subcommands.
 func describeGroup(cmd *cobra.Command) {
 	cmd.Long = cmd.Short + "."
 	var examples []string
@@ -26,14 +25,14 @@ func describeGroup(cmd *cobra.Command) {
 	cmd.Example = strings.Join(examples, "\n")
 }
 
-// unknownCommand returns the error for an unknown command, and suggests a similar one if there is any.
+// unknownCommand returns the error for an unknown command, with a suggestion if there is one.
 func unknownCommand(cmd *cobra.Command, args []string) error {
 	err := failure.Invalid(fmt.Errorf("unknown command %q for \"%s\"", args[0], cmd.CommandPath()))
 	next := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
 	if cmd.SuggestionsMinimumDistance <= 0 {
-		cmd.SuggestionsMinimumDistance = 2 // cobra sets this only when it searches itself
+		cmd.SuggestionsMinimumDistance = 2 // cobra sets this default only in its own lookup
 	}
-	near := cmd.SuggestionsFor(strings.Join(args[:min(2, len(args))], " ")) // such as kubectl's "rollout undo", before what it names
+	near := cmd.SuggestionsFor(strings.Join(args[:min(2, len(args))], " ")) // try two words first, as in kubectl's "rollout undo"
 	if advice, ok := guessedCommands()[args[0]]; ok && !cmd.HasParent() && (len(args) == 1 || len(near) == 0) {
 		return failure.Advise(err, advice)
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// commandTree returns a fresh command tree, since parsing changes it.
+// commandTree returns a fresh tree, because parsing flags mutates it.
 func commandTree() *cobra.Command {
 	return newRoot(&process{in: strings.NewReader(""), out: io.Discard, err: io.Discard, env: func(string) string { return "" }})
 }
 
-// everyCommand returns the whole tree, including hidden commands.
+// everyCommand returns cmd and all its descendants, including hidden ones.
 func everyCommand(cmd *cobra.Command) []*cobra.Command {
 	out := []*cobra.Command{cmd}
 	for _, child := range cmd.Commands() {
@@ -24,7 +24,6 @@ func everyCommand(cmd *cobra.Command) []*cobra.Command {
 	return out
 }
 
-// A command without help is incomplete.
 func TestEveryCommandIsExplained(t *testing.T) {
 	all := everyCommand(commandTree())
 	if len(all) < 12 {
@@ -42,7 +41,6 @@ func TestEveryCommandIsExplained(t *testing.T) {
 	}
 }
 
-// Examples in the help must work as they are: each line is parsed by the command that it calls.
 func TestExamplesParse(t *testing.T) {
 	for _, cmd := range everyCommand(commandTree()) {
 		calls := 0
@@ -63,7 +61,7 @@ func TestExamplesParse(t *testing.T) {
 
 func within(path, of string) bool { return path == of || strings.HasPrefix(path, of+" ") }
 
-// parseExample returns the command that the line calls, or nil after a complaint.
+// parseExample returns the command that the example calls. If it does not parse, it fails the test and returns nil.
 func parseExample(t *testing.T, owner, line string, args []string) *cobra.Command {
 	t.Helper()
 	if called, problem := exampleProblem(args); problem != nil {
@@ -74,7 +72,7 @@ func parseExample(t *testing.T, owner, line string, args []string) *cobra.Comman
 	return nil
 }
 
-// exampleProblem returns the command that the arguments call, and what is wrong with them.
+// exampleProblem returns the command that args select, and any flag or argument error.
 func exampleProblem(args []string) (*cobra.Command, error) {
 	called, rest, err := commandTree().Find(args)
 	if err != nil {
@@ -89,8 +87,7 @@ func exampleProblem(args []string) (*cobra.Command, error) {
 	return called, errors.Join(called.ValidateArgs(called.Flags().Args()), called.ValidateRequiredFlags(), called.ValidateFlagGroups())
 }
 
-// quorateArguments returns the arguments of quorate in a line of shell, without the parts for the shell: comments,
-// redirections, pipes, and variables set for the call.
+// quorateArguments returns quorate's arguments in a shell line, without comments, redirections, pipes and variable assignments.
 func quorateArguments(line string) ([]string, bool) {
 	line, _, _ = strings.Cut(line, " #")
 	var words []string

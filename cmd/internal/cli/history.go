@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// historyCmd is one call of `quorate history`.
 type historyCmd struct{ *app }
 
 func historyCommand(a *app) *cobra.Command {

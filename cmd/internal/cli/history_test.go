@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recordingAPI is the API server of a cluster that has recorded runs, and whose Lease one of them may have.
+// recordingAPI fakes a cluster with recorded runs, one of which may hold the Lease.
 type recordingAPI struct {
 	emptyAPI
 	runs   regions.Runs
@@ -52,12 +52,12 @@ func (h recordingAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // a client that went away needs no answer
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
 func historyNow() time.Time { return time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC) }
 
-// recorded returns the document with these runs, the newest last.
+// recorded encodes the runs, which must be ordered oldest first.
 func recorded(t *testing.T, runs ...regions.RunRecord) regions.Runs {
 	t.Helper()
 	var out regions.Runs
@@ -69,7 +69,7 @@ func recorded(t *testing.T, runs ...regions.RunRecord) regions.Runs {
 	return out
 }
 
-// historyClusters returns a kubeconfig for two clusters that know different things about the same runs, and one that does not answer.
+// historyClusters starts two clusters with different records of the same runs, and a third that denies all requests.
 func historyClusters(t *testing.T) (kubeconfig string) {
 	t.Helper()
 	began := func(minutes int) time.Time { return historyNow().Add(-time.Duration(minutes) * time.Minute) }
@@ -90,7 +90,6 @@ func historyClusters(t *testing.T) (kubeconfig string) {
 	})
 }
 
-// refusing starts an API server that lets nobody read anything.
 func refusing(t *testing.T) (url string) {
 	t.Helper()
 	return serverOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -138,7 +137,7 @@ func TestHistory(t *testing.T) {
 	out, _ = call("history dead --output json", kubeconfig, ExitOK)
 	one := decoded(out).Runs
 	assert.Equal(t, len(one), 1)
-	assert.Equal(t, one[0].Step, "use1/partition/bank-2") // from the cluster that knows most
+	assert.Equal(t, one[0].Step, "use1/partition/bank-2") // from the cluster with the latest record
 	assert.Equal(t, one[0].Journal, journal)
 	assert.Equal(t, one[0].Seconds, 600.0)
 
@@ -148,7 +147,7 @@ func TestHistory(t *testing.T) {
 	call("history", kubeconfigOf(t, map[string]string{"use1": silent, "usw1": silent, "euw1": silent}), ExitUnreachable)
 }
 
-// Recorded text of others stays in its cell, and steers no terminal.
+// Untrusted recorded text stays in its table cell and cannot control the terminal.
 func TestHistoryForPeople(t *testing.T) {
 	inFixture(t)
 	kubeconfig := historyClusters(t)

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/viper"
 )
 
-// If the lock is taken, the message names the command that has it: a run that scale began is not called an apply.
+// For example, a run started by scale must not be reported as an apply.
 func TestHolderNamesTheCommand(t *testing.T) {
 	for _, want := range []string{"quorate apply", "quorate scale", "quorate release", "quorate adopt"} {
 		t.Run(want, func(t *testing.T) {

@@ -17,16 +17,14 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// initFlags are the flags of init.
 type initFlags struct {
 	discover.Choices
 	contexts []string
 	output   string // the file to write; - for standard output
-	// registryGiven: the flag was written, if only to say that there is none.
+	// registryGiven is true if --registry was passed, even with an empty value.
 	registryGiven bool
 }
 
-// initCmd is one call of `quorate init`.
 type initCmd struct{ *app }
 
 func initCommand(a *app) *cobra.Command {
@@ -121,8 +119,8 @@ func (a initCmd) init(ctx context.Context, f initFlags) error {
 	return a.writeProposal(f.output, proposal)
 }
 
-// writeProposal writes the file, and says what is in it and what is still missing. A file that is not valid yet is written too,
-// so that people can go on from there; then the command exits with 10.
+// writeProposal writes the generated topology and prints a summary. An invalid topology is also written, so that the user can complete
+// it; the command then exits with code 10.
 func (a initCmd) writeProposal(path string, p discover.Proposal) error {
 	if path == "-" {
 		if _, err := a.files.Write(p.Text); err != nil {
@@ -144,7 +142,7 @@ func (a initCmd) writeProposal(path string, p discover.Proposal) error {
 	return incomplete(path, path, p)
 }
 
-// incomplete returns the error for a proposal that is not valid yet. file is its name for a command line.
+// incomplete returns an error if the generated topology is not valid yet. file is the name to use in the suggested command.
 func incomplete(what, file string, p discover.Proposal) error {
 	if n := len(p.Problems.Errors()); n > 0 {
 		err := failure.Invalid(fmt.Errorf("%s was written, but is not valid yet", what))

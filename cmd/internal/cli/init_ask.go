@@ -18,16 +18,15 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// question is about something that no cluster can tell.
+// question is a prompt for a value that cannot be detected from the clusters.
 type question struct {
 	flag, text, otherwise string
-	field                 string // of the topology, by whose rules the answer is checked
+	field                 string // the topology field whose rules validate the answer
 	answer                *string
-	// needed is false if the flag may be left out.
-	needed bool
+	needed                bool
 }
 
-// complete asks on a terminal for what the flags do not say. Without a terminal it names the missing flags.
+// complete prompts for the required values that no flag sets. Without a terminal, it returns an error that lists the missing flags.
 func (a initCmd) complete(ctx context.Context, c *discover.Choices) error {
 	manifests := c.Profile != "generic"
 	questions := []question{
@@ -59,8 +58,8 @@ func (a initCmd) complete(ctx context.Context, c *discover.Choices) error {
 	return nil
 }
 
-// chooseRegistry asks on a terminal where the clusters pull images from, unless somebody else serves the names. An empty answer means
-// that init says what there is to choose from, and puts no name server into the clusters.
+// chooseRegistry validates --registry, or prompts for it unless the user has their own DNS server. After an empty answer, init configures
+// no in-cluster DNS servers and lists the options instead.
 func (a initCmd) chooseRegistry(ctx context.Context, f *initFlags) error {
 	f.Release = Version
 	served := len(f.Authorities) > 0 || f.Zone == ""
@@ -101,12 +100,12 @@ func (a initCmd) askForRegistry(ctx context.Context, answer *string) error {
 	}
 }
 
-// bareRegistry leaves out what people copy with a registry's name from a browser.
+// bareRegistry strips the scheme and trailing slashes from a registry URL.
 func bareRegistry(text string) string {
 	return strings.TrimRight(strings.TrimPrefix(strings.TrimSpace(text), "https://"), "/")
 }
 
-// wrongRegistry says why no image can be in a registry of this name; empty if one can.
+// wrongRegistry returns "" if the registry name is valid.
 func wrongRegistry(registry string) string {
 	if _, err := reference.ParseNormalizedNamed(registry + "/quorate:v1"); err != nil {
 		return fmt.Sprintf("invalid registry %s: expected a lower-case host and path, such as registry.example.com/team",
@@ -115,7 +114,7 @@ func wrongRegistry(registry string) string {
 	return ""
 }
 
-// askFor asks until it gets an answer. An empty line stands for the default.
+// askFor repeats the prompt until the answer is valid. An empty line selects the default.
 func (a initCmd) askFor(ctx context.Context, q *question) error {
 	prompt := q.text
 	if q.otherwise != "" {
@@ -138,12 +137,12 @@ func (a initCmd) askFor(ctx context.Context, q *question) error {
 	}
 }
 
-// wrongAnswer says why a topology would not take a value in a field, and how to write it; empty: it would, or there is no value.
+// wrongAnswer returns the validation message and hint for a value in a topology field, or "" if the value is valid or empty.
 func wrongAnswer(field, value string) string {
 	if value == "" {
 		return ""
 	}
-	quoted, _ := json.Marshal(value) // JSON is YAML
+	quoted, _ := json.Marshal(value) // JSON is valid YAML
 	of := map[string]string{"metadata.name": `"db"`, "spec.dns.zone": `"db.internal"`, "spec.image": `"a:1"`}
 	of[field] = string(quoted)
 	text := fmt.Sprintf("{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: %s}, spec: {profile: %s, image: %s, "+
@@ -157,8 +156,8 @@ func wrongAnswer(field, value string) string {
 	return ""
 }
 
-// readLine reads one line, or ends on an interrupt. What people type ahead of a question is not lost: it asks the reader for
-// one byte at a time.
+// readLine reads one line, or returns on an interrupt. It reads one byte at a time, so that input typed ahead of the next prompt is not
+// lost.
 func (a initCmd) readLine(ctx context.Context) (string, error) {
 	type answer struct {
 		text string

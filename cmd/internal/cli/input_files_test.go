@@ -66,7 +66,8 @@ func inputFiles(t *testing.T) map[string]string {
 	}
 }
 
-// runWithFiles writes the files into a directory, which DIR stands for in the command line and in the output.
+// runWithFiles writes the files to a temporary directory and runs a command line. DIR stands for that directory in the command line and
+// the output.
 func runWithFiles(t *testing.T, files map[string]string, line string) (output string, code int) {
 	t.Helper()
 	dir := t.TempDir()
@@ -146,7 +147,7 @@ func TestEveryYAMLFileGetsTheSameDiagnosis(t *testing.T) {
 	}
 }
 
-// These files are valid YAML, so only their readers notice the character.
+// These files are valid YAML, so the character is detected only when their fields are decoded.
 func TestZeroWidthSpaceInValidYAML(t *testing.T) {
 	for _, test := range []struct {
 		file, before string
@@ -197,7 +198,7 @@ func TestHelmChartsAreAnsweredWithHelmTemplate(t *testing.T) {
 	)
 	for name, test := range map[string]struct {
 		files map[string]string
-		code  string // empty: valid
+		code  string // empty means valid
 	}{
 		"only a chart":        {map[string]string{base: charts}, overlay},
 		"beside resources":    {map[string]string{base: own + globals + charts}, overlay},

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// If a command that waits for a silent cluster is interrupted, it ends at once, with the documented exit code.
+// The command exits immediately, with the documented exit code.
 func TestInterruptedWhileAsking(t *testing.T) {
 	for _, args := range [][]string{{"plan"}, {"status"}, {"dns", "records"}, {"apply", "--auto-approve"}} {
 		t.Run(strings.Join(args, " "), func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestInterruptedWhileAsking(t *testing.T) {
 	}
 }
 
-// An interrupted rehearsal does not say that the run would stop: only the rehearsal did.
+// The message says that the simulation stopped, not that a real run would.
 func TestInterruptedRehearsal(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var said bytes.Buffer
@@ -65,7 +65,7 @@ func TestInterruptedRehearsal(t *testing.T) {
 	golden.Assert(t, said.String(), "interrupted-rehearsal.golden")
 }
 
-// endsWhenHeard ends a command as soon as it prints something.
+// endsWhenHeard cancels a command as soon as it prints anything.
 type endsWhenHeard struct {
 	io.Writer
 	end func()
@@ -76,7 +76,7 @@ func (w endsWhenHeard) Write(text []byte) (int, error) {
 	return w.Writer.Write(text)
 }
 
-// silentServer accepts connections and never answers.
+// silentServer accepts connections and never responds.
 func silentServer(t *testing.T) (address string, asked <-chan struct{}) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -101,7 +101,7 @@ func silentServer(t *testing.T) (address string, asked <-chan struct{}) {
 	return listener.Addr().String(), accepted
 }
 
-// If the topology is a pipe from which nothing comes, an interrupt ends the command too.
+// An interrupt also stops a command that is blocked reading its topology from a pipe.
 func TestInterruptedWhileReading(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "topology.yaml")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
@@ -117,7 +117,7 @@ func TestInterruptedWhileReading(t *testing.T) {
 	if code := p.run(context.Background(), []string{"validate", "-f", pipe}); code != ExitAborted {
 		t.Errorf("exit %d, want %d\n%s", code, ExitAborted, stderr.String())
 	}
-	// Opening the pipe for writing ends the blocked read.
+	// Opening the pipe for writing unblocks the read.
 	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)

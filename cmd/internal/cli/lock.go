@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// lockCmd is one call of `quorate lock` or `quorate unlock`.
+// lockCmd implements `quorate lock` and `quorate unlock`.
 type lockCmd struct{ *app }
 
 func lockCommand(a *app) *cobra.Command {

@@ -17,7 +17,7 @@ import (
 
 //go:generate go run quorate.dev/quorate/cmd/quorate man --markdown ../../../docs/reference/commands
 
-// manCommand is for people who package quorate, and for the reference in docs/reference/commands.
+// manCommand is used by packagers, and to generate docs/reference/commands.
 func manCommand() *cobra.Command {
 	var markdown bool
 	cmd := &cobra.Command{
@@ -73,7 +73,7 @@ func writePages(root *cobra.Command, dir string, markdown bool) error {
 	return nil
 }
 
-// removePages removes the Markdown pages that were written before; no other files have such names.
+// removePages removes previously generated pages, which are the only files named quorate*.md.
 func removePages(dir string) error {
 	old, err := filepath.Glob(filepath.Join(dir, "quorate*.md"))
 	if err != nil {
@@ -86,7 +86,7 @@ func removePages(dir string) error {
 	return errors.Join(errs...)
 }
 
-// documented returns a command and all commands below it that `--help` shows.
+// documented returns cmd and all its descendants that `--help` lists.
 func documented(cmd *cobra.Command) []*cobra.Command {
 	out := []*cobra.Command{cmd}
 	for _, child := range cmd.Commands() {
@@ -105,7 +105,7 @@ func markdownPage(cmd *cobra.Command) ([]byte, error) {
 	return append(bytes.TrimRight(out.Bytes(), "\n"), '\n'), nil
 }
 
-// manPage returns a page for section 1. The generator asks for a date, but the page should have none.
+// manPage returns a section 1 page. The generator requires a date, which is removed to keep the output reproducible.
 func manPage(cmd *cobra.Command) ([]byte, error) {
 	var out bytes.Buffer
 	var none time.Time

@@ -14,9 +14,8 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// writeNew writes files below a directory, and overwrites none. A file that exists with the same content stays; one with other
-// content is an error, and then nothing is written. Other files in the directory do not matter, except in a base: it may
-// contain nothing else, since all of it would become part of the deployment.
+// writeNew writes files under dir without overwriting any. If an existing file has different content, nothing is written. Other files are
+// ignored, except for manifests in base/, which would become part of the deployment.
 func writeNew(dir string, files map[string][]byte) error {
 	var problems *multierror.Error
 	var missing []string
@@ -59,7 +58,7 @@ func createDir(dir string) error {
 	return err
 }
 
-// writeFile creates a file that must not exist yet, and makes it durable.
+// writeFile creates a file that must not exist yet, and fsyncs it.
 func writeFile(path string, data []byte) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -72,7 +71,7 @@ func writeFile(path string, data []byte) error {
 	return nil
 }
 
-// strangers returns an error for each file in the base that we did not write.
+// strangers returns an error for each YAML file in base that adopt did not generate.
 func strangers(base string, files map[string][]byte) []error {
 	var errs []error
 	err := filepath.WalkDir(base, func(path string, d fs.DirEntry, err error) error {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// advise adds advice to an error, unless its kind already says what to do.
+// advise attaches a next step to err, unless its kind already has one.
 func advise(err error, next string) error {
 	if err == nil || nextByKind(err) != "" {
 		return err
@@ -21,12 +21,12 @@ func advise(err error, next string) error {
 	return failure.Advise(err, next)
 }
 
-// withNextStep adds a line to the text of an error that says what to do next.
+// withNextStep appends the "Next:" line to an error message.
 func withNextStep(text string, err error) string {
 	return text + "\nNext: " + nextStep(err)
 }
 
-// nextStep says what to do about an error: what is known about this very error, or else what its kind says.
+// nextStep returns the hint attached to err, or else the default for its kind.
 func nextStep(err error) string {
 	if own, ok := errors.AsType[failure.Advised](err); ok {
 		return own.Next
@@ -45,7 +45,7 @@ func nextStep(err error) string {
 	return "re-run the command; add --log-level debug for more details"
 }
 
-// nextByKind checks the more specific kinds first, since several errors may be joined.
+// nextByKind checks the more specific kinds first, because err may join several errors.
 func nextByKind(err error) string {
 	switch {
 	case errors.Is(err, errNotApproved):
@@ -80,7 +80,6 @@ func nextForInput(err error) string {
 	return ""
 }
 
-// nextForPath says what to do about a file or a directory that cannot be used.
 func nextForPath(err *fs.PathError) string {
 	check := "that %q is accessible and its disk has free space"
 	switch {
@@ -94,7 +93,7 @@ func nextForPath(err *fs.PathError) string {
 	return fmt.Sprintf("check "+check+", then re-run the command", err.Path)
 }
 
-// nextForAddress says what to do about an address on which the process cannot listen. flag is the flag that sets it.
+// nextForAddress returns the next step after a failure to listen on the address that flag sets.
 func nextForAddress(err error, flag string) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

@@ -32,7 +32,6 @@ func lastLine(text string) string {
 	return text[strings.LastIndex(text, "\n")+1:]
 }
 
-// Every kind of error ends with what to do, and keeps its exit code.
 func TestErrorsEndWithWhatToDo(t *testing.T) {
 	locked := &kube.Held{Cluster: "use1", Lease: "bank/quorate-bank", Holder: "run-1", Expires: time.Unix(0, 0)}
 	invalid := session.InvalidTopology{
@@ -78,7 +77,7 @@ func TestErrorsEndWithWhatToDo(t *testing.T) {
 	golden.Assert(t, said.String(), "next-by-kind.golden")
 }
 
-// For command lines that fail before any cluster is contacted, the last line says what to do.
+// These command lines fail before any cluster is contacted.
 func TestFailingCommandsEndWithWhatToDo(t *testing.T) {
 	var next strings.Builder
 	for _, line := range []string{
@@ -102,7 +101,7 @@ func TestFailingCommandsEndWithWhatToDo(t *testing.T) {
 		"completion",
 		"completion tcsh",
 		"man",
-		"scale use1=0 usw1=0 euw1=0 --plan-only", // not a fault of the file
+		"scale use1=0 usw1=0 euw1=0 --plan-only", // the topology file itself is valid
 	} {
 		t.Run(line, func(t *testing.T) {
 			inFixture(t)
@@ -116,7 +115,7 @@ func TestFailingCommandsEndWithWhatToDo(t *testing.T) {
 	golden.Assert(t, next.String(), "next-of-failing-commands.golden")
 }
 
-// inFixture changes to a directory with a good topology and some bad files.
+// inFixture changes to a temporary directory with a valid topology and several invalid files.
 func inFixture(t *testing.T) {
 	t.Helper()
 	good, err := os.ReadFile("../../../docs/examples/bank/topology.yaml")

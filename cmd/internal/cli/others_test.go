@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// hostile has sequences that terminals obey: ESC, CSI, OSC, CR, BS, C1 and a change of the text direction.
+// hostile contains ESC, CSI, OSC, CR, BS, a C1 control and a bidirectional override.
 const hostile = "a\x1b[31mb\x1b]0;title\x07c\rd\be\u009b2Jf\u202eg"
 
-// hostileAPI is the API server of a cluster whose objects, managers and errors contain such text.
+// hostileAPI fakes a cluster whose pod status, field managers and errors contain terminalControlSequences.
 type hostileAPI struct {
 	emptyAPI
 	fails bool
@@ -63,10 +63,10 @@ func (h hostileAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // a client that went away needs no answer
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
-// Text of servers, pods and managers is printed without anything that terminals obey, on every way out, and JSON keeps all of it.
+// No output contains raw control characters from servers, pods or field managers. JSON output preserves the full text.
 func TestTextOfOthers(t *testing.T) {
 	inFixture(t)
 	servers := map[string]string{}
@@ -107,7 +107,6 @@ func TestTextOfOthers(t *testing.T) {
 	}
 }
 
-// says reports whether a JSON document has a string that contains the text.
 func says(t *testing.T, document []byte, text string) bool {
 	t.Helper()
 	var within func(v any) bool

@@ -8,16 +8,16 @@ import (
 	"syscall"
 )
 
-// output is standard output. It remembers its first failure, so that no command ends as if everything had been printed. A
-// reader that has seen enough and went away (EPIPE) does not count as a failure.
+// output remembers the first write error, so that a command with incomplete output does not exit successfully. A closed pipe (EPIPE) is
+// not an error.
 type output struct {
 	to io.Writer
 
-	mu   sync.Mutex // guards lost
+	mu   sync.Mutex // guards firstErr
 	lost error
 }
 
-// Write writes the text, or drops it if nobody reads any more.
+// Write writes text, or discards it if the pipe is closed.
 func (o *output) Write(text []byte) (int, error) {
 	n, err := o.to.Write(text)
 	if err == nil {
@@ -34,7 +34,7 @@ func (o *output) Write(text []byte) (int, error) {
 	return n, err
 }
 
-// incomplete says why some of the output was lost. It returns nil if nothing was.
+// incomplete returns the first write error, or nil.
 func (o *output) incomplete() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

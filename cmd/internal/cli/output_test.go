@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// broken is a standard output that accepts nothing.
 type broken struct{ err syscall.Errno }
 
 func (b broken) Write([]byte) (int, error) {
 	return 0, &fs.PathError{Op: "write", Path: "/dev/stdout", Err: b.err}
 }
 
-// Lost output is reported once, and never ends with exit code 0, unless the reader went away.
+// A write error is reported once and never exits with code 0, except for a closed pipe.
 func TestOutputThatIsLost(t *testing.T) {
 	tests := map[string]struct{ full, gone int }{
 		"version":                   {ExitError, 0},
@@ -26,7 +25,7 @@ func TestOutputThatIsLost(t *testing.T) {
 		"schema":                    {ExitError, 0},
 		"dns serve --help":          {ExitError, 0},
 		"completion bash":           {ExitError, 0},
-		"dns records extra":         {ExitInvalid, ExitInvalid}, // prints nothing there
+		"dns records extra":         {ExitInvalid, ExitInvalid}, // prints nothing to standard output
 	}
 	for line, want := range tests {
 		t.Run(line, func(t *testing.T) {
@@ -49,7 +48,7 @@ func TestOutputThatIsLost(t *testing.T) {
 	}
 }
 
-// Pending changes are not reported by the exit code alone if the plan itself could not be printed.
+// If the plan could not be printed, the command fails instead of reporting pending changes.
 func TestLostOutputIsAnErrorOfItsOwn(t *testing.T) {
 	o := &output{to: broken{syscall.ENOSPC}}
 	if _, err := o.Write([]byte("plan")); err == nil {

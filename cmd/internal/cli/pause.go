@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// peopleCmd is one call of `quorate pause`, `quorate resume` or `quorate approve`.
+// peopleCmd implements `quorate pause`, `quorate resume` and `quorate approve`.
 type peopleCmd struct{ *app }
 
-// pauseAndRemovals explains what a pause does to a run that removes or replaces members.
+// pauseAndRemovals explains how a pause affects a run that removes or replaces members.
 const pauseAndRemovals = "A run that removes or replaces replicas exits (code 14) instead of waiting, and releases the lock.\n" +
 	"It first finishes any replacement that has started, and any removal that can no longer be cancelled.\n" +
 	"To cancel a removal: (1) restore the replica count or the cluster in the topology file,\n" +
@@ -103,12 +103,11 @@ func (a peopleCmd) approve(ctx context.Context, names []string) error {
 	return errors.Join(err, unsaid)
 }
 
-// dryRunFlag adds --dry-run to a command without a plan.
+// dryRunFlag adds --dry-run to a command that builds no plan.
 func dryRunFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "show what would change without changing anything")
 }
 
-// wouldHear says what a dry run has not written, and where.
 func wouldHear(clusters []string, text string) string {
 	return fmt.Sprintf("Dry run: nothing was changed in %s. Without --dry-run, the result would be:\n%s", strings.Join(clusters, ", "),
 		text)

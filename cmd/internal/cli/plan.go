@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// planCmd is one call of `quorate plan`.
 type planCmd struct{ *app }
 
 func planCommand(a *app) *cobra.Command {
@@ -55,13 +54,12 @@ func planCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// planOptions are the flags that only plan has.
+// planOptions holds the flags that only `quorate plan` has.
 type planOptions struct {
 	offline, detailed bool
-	save              string // a file; empty: not saved
+	save              string // empty means that the plan is not saved
 }
 
-// check refuses flags that do not go together.
 func (a planCmd) check(o planOptions) error {
 	switch {
 	case a.wishes.ReadOnly && o.offline:
@@ -107,7 +105,7 @@ func (a planCmd) plan(ctx context.Context, o planOptions) error {
 	return nil
 }
 
-// makePlan returns the plan and what it was made from.
+// makePlan returns the plan and the planner input from which it was built.
 func (a planCmd) makePlan(ctx context.Context, o planOptions) (*planner.Plan, planner.Input, error) {
 	if o.offline {
 		d, err := a.session.Load(ctx)

@@ -16,10 +16,9 @@ import (
 // planLimit is far more than a plan for a thousand clusters needs.
 const planLimit = 256 << 20
 
-// errNotRegular is the error for a directory or a device in place of a saved plan.
 var errNotRegular = errors.New("not a regular file")
 
-// readPlan reads a saved plan. Any problem with it is invalid input.
+// readPlan reports every error as invalid input.
 func readPlan(file string) (*planner.Saved, error) {
 	data, err := readPlanFile(file)
 	if err != nil {
@@ -52,8 +51,8 @@ func readPlanFile(file string) ([]byte, error) {
 	return data, nil
 }
 
-// checkPlanName refuses names that were hardly meant as a file: an empty one (such as a script's unset variable), standard
-// output, and the formats that -o selects in other tools.
+// checkPlanName rejects values that are probably not meant as a file name: an empty string (an unset variable in a script), "-", and the
+// output formats that -o selects in other tools.
 func checkPlanName(file string) error {
 	switch file {
 	case "":
@@ -68,8 +67,8 @@ func checkPlanName(file string) error {
 	return nil
 }
 
-// mayWritePlan refuses to overwrite anything but an earlier plan. It is called before clusters are contacted, so that nobody
-// waits for a plan that cannot be saved.
+// mayWritePlan refuses to overwrite anything but a saved plan. It also runs before the clusters are read, so that the command fails
+// early.
 func mayWritePlan(file string) error {
 	info, err := os.Lstat(file)
 	switch {
@@ -91,7 +90,7 @@ func mayWritePlan(file string) error {
 	return nil
 }
 
-// writePlan writes a saved plan atomically, readable only by its owner. Readers see either the earlier plan or all of this one.
+// writePlan writes the plan atomically, readable only by its owner.
 func writePlan(file string, saved *planner.Saved) error {
 	data, err := planner.EncodeSaved(saved)
 	if err != nil {

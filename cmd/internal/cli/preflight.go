@@ -17,13 +17,11 @@ import (
 	"quorate.dev/quorate/planner/preflight"
 )
 
-// preflightOptions are the flags of `preflight`.
 type preflightOptions struct {
 	mode  string
 	probe netcheck.Options
 }
 
-// preflightCmd is one call of `quorate preflight`.
 type preflightCmd struct{ *app }
 
 func preflightCommand(a *app) *cobra.Command {

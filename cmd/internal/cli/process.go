@@ -1,5 +1,9 @@
-// Package cli is quorate's command line. Each command parses its arguments, calls the core or the engine, and passes the result
-// to a view. Data goes to standard output, and narration to standard error.
+// Package cli implements quorate's commands: their flags, help, prompts, error messages and exit codes. Each command parses its
+// arguments, calls package session or the planner, and passes the result to package view. Data goes to standard output, and progress
+// messages to standard error.
+//
+// Start with Main, the command tree in root.go, and planAndRun in change.go, which every command that changes clusters uses. A command's
+// files start with its name. Only the wire_*.go files construct adapters.
 package cli
 
 import (
@@ -29,18 +33,18 @@ import (
 // Version is set at link time.
 var Version = "devel" //nolint:gochecknoglobals // the linker writes it (-X)
 
-// process has everything that a command gets from the world around it.
+// process holds a command's standard streams, environment, signals, clock and source of randomness.
 type process struct {
 	in       io.Reader
 	out, err io.Writer
-	// files is for output that may be redirected to a file: the same as out, but not altered unless a terminal shows it.
+	// files is standard output for content that may be redirected to a file. Unlike out, it is sanitised only on a terminal.
 	files io.Writer
-	// bare is standard output for a program that has the terminal to itself. Nothing that it writes is altered.
+	// bare is standard output without sanitising, for a program that controls the terminal.
 	bare io.Writer
-	// inTerminal says whether somebody can answer, and outTerminal whether somebody watches.
+	// inTerminal and outTerminal report whether standard input and standard output are terminals.
 	inTerminal, outTerminal bool
-	// screen writes to standard error if that is a terminal, and outScreen to standard output; else they are nil. columns
-	// returns the width of the terminal, or 0 if it is not known.
+	// errScreen and outScreen write to standard error and standard output, and are nil if that stream is not a terminal. termWidth
+	// returns 0 if the width is unknown.
 	screen, outScreen *view.Screen
 	columns           func() int
 	env               func(string) string
@@ -55,8 +59,7 @@ func Main() int {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(signals)
-	// A reader that goes away must not end a run halfway. With the signal ignored, writes fail instead; those errors are
-	// ignored, and the journal goes on.
+	// A closed pipe must not kill a run partway. With SIGPIPE ignored, writes fail with EPIPE instead, and the run continues.
 	signal.Ignore(syscall.SIGPIPE)
 	p := &process{
 		in: os.Stdin, out: os.Stdout, err: os.Stderr,
@@ -74,14 +77,13 @@ func Main() int {
 	return p.run(context.Background(), os.Args[1:])
 }
 
-// libraries sends what libraries log for the whole process through the same output as everything else, since answers of servers
-// may be in it.
+// libraries sends the global logs of libraries through the sanitising writer, because they may contain server responses.
 func libraries(to io.Writer) {
 	log.SetOutput(to)
 	klog.SetSlogLogger(slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: slog.LevelWarn})))
 }
 
-// columns returns the width of the terminal to which standard output or standard error leads.
+// columns returns the width of the terminal on standard output or standard error, or 0 if there is none.
 func columns() int {
 	for _, file := range []*os.File{os.Stdout, os.Stderr} {
 		if width, _, err := term.GetSize(int(file.Fd())); err == nil {
@@ -91,7 +93,7 @@ func columns() int {
 	return 0
 }
 
-// run executes one command line.
+// run executes one command line and returns its exit code.
 func (p *process) run(ctx context.Context, args []string) int {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -122,8 +124,8 @@ func (p *process) run(ctx context.Context, args []string) int {
 	return exitCode(err)
 }
 
-// reportLost reports output that could not be printed, unless the command's own error does so already. If the command had
-// succeeded, it now fails.
+// reportLost prints an error in writing the output or the report, unless the command's own error includes it. It returns the exit code,
+// which is never success.
 func (p *process) reportLost(lost, err error) int {
 	var pending pendingChanges
 	said := errors.Is(err, errors.Unwrap(lost))
@@ -136,7 +138,7 @@ func (p *process) reportLost(lost, err error) int {
 	return exitCode(err)
 }
 
-// eachProblem formats several errors: a single one as it is, more of them one below the other.
+// eachProblem formats a single error as is, and several errors one per line.
 func eachProblem(errs []error) string {
 	if len(errs) == 1 {
 		return errs[0].Error()
@@ -149,7 +151,7 @@ func eachProblem(errs []error) string {
 	return text.String()
 }
 
-// readable reformats errors that others have already joined (multierror.ListFormatFunc) in the way of eachProblem.
+// readable converts text from multierror.ListFormatFunc to the format of formatErrorList.
 func readable(text string) string {
 	text = strings.ReplaceAll(text, "1 error occurred:\n\t* ", "")
 	text = regexp.MustCompile(`(\d+) errors occurred:`).ReplaceAllString(text, "$1 problems:")
@@ -157,7 +159,6 @@ func readable(text string) string {
 	return strings.TrimSpace(regexp.MustCompile(`\n\s*\n`).ReplaceAllString(text, "\n"))
 }
 
-// problem formats an error for people, on several lines if necessary.
 func problem(err error) string {
 	var account interface{ Account() string }
 	var several *multierror.Error
@@ -170,7 +171,7 @@ func problem(err error) string {
 	return readable(err.Error())
 }
 
-// report prints an error.
+// report prints err and the suggested next step to standard error.
 func (p *process) report(err error) {
 	text := withNextStep(problem(err), err)
 	style := view.Style{}

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// outdatedAPI is the API server of a cluster in which deployment db runs another image than the topology wants.
+// outdatedAPI fakes a cluster in which deployment db runs an older image than the topology specifies.
 type outdatedAPI struct{ emptyAPI }
 
 func (o outdatedAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -65,7 +65,7 @@ func (o outdatedAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // a client that went away needs no answer
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
 const storeTopology = `apiVersion: quorate.dev/v1alpha1
@@ -99,7 +99,7 @@ spec:
     spec: {containers: [{name: db, image: example.com/db:1}]}
 `
 
-// store is a deployment whose topology names a program for its backups, in a directory of its own.
+// store is a temporary directory with a topology that sets rollout.backupCommand.
 type store struct {
 	*testing.T
 	dir, kubeconfig string
@@ -121,7 +121,7 @@ func newStore(t *testing.T) store {
 	return s
 }
 
-// calls runs quorate, and answers no to questions. It reports whether the program ran.
+// calls runs a command line and answers "no" to any prompt. It reports whether the backup command ran.
 func (s store) calls(line string) (code int, out, said string, ran bool) {
 	s.Helper()
 	var printed, told bytes.Buffer
@@ -135,7 +135,7 @@ func (s store) calls(line string) (code int, out, said string, ran bool) {
 	return code, printed.String(), told.String(), os.Remove(filepath.Join(s.dir, "ran")) == nil
 }
 
-// Commands that only look, or that run something other than an update, start no program that a file names.
+// Read-only commands, and commands that change something other than the pod template, run no program named in a file.
 func TestLookingRunsNothing(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
@@ -153,8 +153,8 @@ func TestLookingRunsNothing(t *testing.T) {
 	}
 }
 
-// A plan that was made without asking the program says so, and is not refused for that. A run asks it, and so does a command
-// whose caller allows it; no file can allow it.
+// A plan built without the backup command notes that, and is not refused. The command runs for a real run, or if the flag or environment
+// variable allows it. No file can allow it.
 func TestWhoAllowsPrograms(t *testing.T) {
 	s := newStore(t)
 	_, out, _, _ := s.calls("plan --output json")

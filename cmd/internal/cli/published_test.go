@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/nameservers"
 )
 
-// TestPublished: the published address is the one on which the name server listens, if others can reach that.
 func TestPublished(t *testing.T) {
 	t.Parallel()
 	for listen, want := range map[string]string{

@@ -8,13 +8,12 @@ import (
 	"strings"
 )
 
-// errNotApproved is the error of a command that was not approved.
 var errNotApproved = errors.New("not approved; nothing was changed")
 
-// ask waits for a yes or an interrupt.
 func (a *app) ask(ctx context.Context, question string) error { return a.askFor(ctx, question, "yes") }
 
-// askFor asks a question, and continues only with the wanted answer. If that is a name, a yes is asked again.
+// askFor prompts, and returns errNotApproved unless the answer is wanted. If a name is expected and the user types "yes", it prompts once
+// more.
 func (a *app) askFor(ctx context.Context, question, wanted string) error {
 	text, err := a.answer(ctx, question)
 	if err == nil && wanted != "yes" && strings.EqualFold(text, "yes") {
@@ -27,7 +26,7 @@ func (a *app) askFor(ctx context.Context, question, wanted string) error {
 	return err
 }
 
-// answer waits for one line, or for an interrupt.
+// answer prints the question and waits for one line or an interrupt.
 func (a *app) answer(ctx context.Context, question string) (string, error) {
 	fmt.Fprint(a.err, question)
 	answer := make(chan string, 1)
@@ -42,8 +41,7 @@ func (a *app) answer(ctx context.Context, question string) (string, error) {
 	}
 }
 
-// readLine reads a single line and no further, since the next line may answer another question. Text that ends before the end
-// of a line is not an answer.
+// readLine reads up to a newline or the end of the input. It never reads ahead, because the next line may answer another prompt.
 func readLine(r io.Reader) string {
 	var line strings.Builder
 	for one := make([]byte, 1); ; {

@@ -8,7 +8,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// TestAskFor: a name that is wanted may be given after a yes, but not after anything else. A yes that is wanted is a yes.
+// If a name is expected, the prompt is repeated once after "yes", but not after any other answer.
 func TestAskFor(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -15,10 +15,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rbacOptions are the flags of quorate rbac.
 type rbacOptions struct{ mode, cluster, user, group, account string }
 
-// rbacCmd is one call of `quorate rbac`.
 type rbacCmd struct{ *app }
 
 func rbacCommand(a *app) *cobra.Command {

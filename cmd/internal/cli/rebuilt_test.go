@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Another, empty cluster answers in place of par2. A person sees what it is, and can say that it was rebuilt, but only by a flag.
+// The context of par2 points to a new, empty cluster. The refusal describes that cluster, and only --rebuilt can confirm the rebuild.
 func TestRebuiltFlag(t *testing.T) {
 	t.Parallel()
 	par1 := &podAPI{emptyAPI: emptyAPI{"par1", "paris", "v1.35.0"}, record: object{
@@ -32,7 +32,7 @@ func TestRebuiltFlag(t *testing.T) {
 		t.Helper()
 		out, said := &bytes.Buffer{}, &bytes.Buffer{}
 		p := &process{in: strings.NewReader(""), out: out, err: said, env: func(name string) string {
-			return map[string]string{"QUORATE_REBUILT": "par2"}[name] // a variable that was set once proves nothing about this cluster
+			return map[string]string{"QUORATE_REBUILT": "par2"}[name] // a leftover environment variable must not confirm a rebuild
 		}, now: time.Now, random: rand.Reader}
 		got := p.run(t.Context(), append(strings.Fields(line), "--output", "json", "-f", topology, "--kubeconfig", kubeconfig))
 		assert.Equal(t, got, code, "%s\n%s%s", line, out, said)
@@ -54,7 +54,7 @@ func TestRebuiltFlag(t *testing.T) {
 	assert.DeepEqual(t, unsaid.Stranger, &planner.Stranger{
 		UID: "uid-of-another", Recorded: rightShop, APIServer: address, Regions: []string{"lyon"}, Empty: true,
 	})
-	said := run(ExitUnsafe, "plan --rebuilt par2") // no name server answers the names
+	said := run(ExitUnsafe, "plan --rebuilt par2") // still refused, because no DNS server is configured
 	assert.Assert(t, refusal(said, "wrong-cluster") == nil)
 	assert.Equal(t, said.Steps[0].ID, "rebuilt/par2")
 	assert.DeepEqual(t, said.Steps[0].Payload.Rebuilt, &planner.Successor{

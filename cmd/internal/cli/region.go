@@ -16,14 +16,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// regionCmd is one call of a command below `quorate region`.
 type regionCmd struct{ *app }
 
 func regionCommand(a *app) *cobra.Command {
 	return groupCommand("region", "Evacuate or restore a region", regionEvacuateCommand(a), regionRestoreCommand(a))
 }
 
-// evacuateOptions are the flags of region evacuate.
 type evacuateOptions struct {
 	consent
 	unavailable bool
@@ -75,7 +73,6 @@ func regionRestoreCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// checkRegion checks that the topology has the region.
 func checkRegion(ctx context.Context, a *app, name string) error {
 	read, err := a.session.Declare(ctx)
 	if err != nil {
@@ -117,7 +114,7 @@ func (a regionCmd) evacuate(ctx context.Context, region string, o evacuateOption
 	})
 }
 
-// rehearseEvacuation runs the evacuation on a model of the topology, and says how that went.
+// rehearseEvacuation simulates the evacuation and prints the outcome.
 func (a regionCmd) rehearseEvacuation(ctx context.Context, w *session.Clusters, wish planner.Evacuation) error {
 	wanted := w.Wanted()
 	s := scene{wanted: wanted, before: &wanted, file: "the topology", restart: 30 * time.Second}

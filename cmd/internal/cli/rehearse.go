@@ -19,14 +19,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rehearseOptions are the flags of rehearse.
 type rehearseOptions struct {
-	from      string        // a topology file; empty: from nothing
-	replace   string        // CLUSTER/POD; empty: it is an apply
-	restart   time.Duration // of a replica
-	lose      string        // LOSS[@STEP]; empty: nothing
+	from      string // a topology file; empty means empty clusters
+	replace   string // CLUSTER/POD; empty simulates an apply
+	restart   time.Duration
+	lose      string // LOSS[@STEP]; empty injects no failure
 	everyLoss bool
-	away      time.Duration // how long it is lost
+	away      time.Duration
 }
 
 func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
@@ -61,10 +60,8 @@ func (o rehearseOptions) checkLoss(cmd *cobra.Command) error {
 	return nil
 }
 
-// longestLoss is longer than any region stays away that comes back at all.
 const longestLoss = 7 * 24 * time.Hour
 
-// rehearseCmd is one call of `quorate rehearse`.
 type rehearseCmd struct{ *app }
 
 func rehearseCommand(a *app) *cobra.Command {
@@ -114,11 +111,11 @@ func rehearseCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// modelStart returns the time at which every model begins. It is always the same, so that the same rehearsal prints the same text.
+// modelStart is fixed, so that the output of a rehearsal is reproducible.
 func modelStart() time.Time { return time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC) }
 
-// roomForGarbage is how much garbage a rehearsal may collect, in percent of the memory in use (GOGC). It uses little and
-// discards much, so that four times the usual room halves its time.
+// roomForGarbage is the GOGC value during a rehearsal. The simulator has a small heap and allocates heavily, so four times the default
+// halves its run time.
 const roomForGarbage = 400
 
 func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile string) error {
@@ -145,7 +142,7 @@ func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile s
 	}
 	narrator := a.narrator(model, plan, o)
 	err = model.Run(ctx, in, plan, "rehearsal", narrator.Event)
-	if ctx.Err() != nil { // the state of an interrupted model says nothing
+	if ctx.Err() != nil { // the state of an interrupted simulation is meaningless
 		return notEnded(ctx)
 	}
 	narrator.End(err)
@@ -160,7 +157,7 @@ func (a rehearseCmd) narrator(model *fleet.Fleet, plan *planner.Plan, o rehearse
 	return view.NewRehearsal(view.Terms{Out: a.out, JSON: a.json(), Style: a.style(), Now: model.Now}, plan, o.restart)
 }
 
-// modelled removes what only the model says about the clusters from a plan.
+// modelled removes the Kubernetes version and sandbox flag from a plan, because they describe only the simulator.
 func modelled(plan *planner.Plan) *planner.Plan {
 	for i := range plan.Clusters {
 		plan.Clusters[i].Version, plan.Clusters[i].Sandbox = "", false
@@ -168,7 +165,7 @@ func modelled(plan *planner.Plan) *planner.Plan {
 	return plan
 }
 
-// noteNameServer notes what the model hides: it answers the replicas' names itself.
+// noteNameServer adds a note if real clusters would have no DNS server. The simulator hides that problem by providing its own.
 func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 	if refusal, missing := planner.NoNameServer(topology); missing {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("on real clusters this plan would be refused (%s), because no DNS server is "+
@@ -177,7 +174,7 @@ func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 	}
 }
 
-// afterRehearsal gives advice after a rehearsal that stopped. Unlike a run, the next one cannot continue it.
+// afterRehearsal replaces the hint for a stopped rehearsal, which, unlike a real run, cannot be resumed.
 func afterRehearsal(err error) error {
 	switch {
 	case exitCode(err) == ExitAborted:
@@ -190,7 +187,7 @@ func afterRehearsal(err error) error {
 		"time that your replicas really take")
 }
 
-// faults returns an error with the rules that the engine broke on the model.
+// faults returns an error that lists the safety rules that the engine violated in the simulation, or nil.
 func faults(model *fleet.Fleet) error {
 	broken := model.Broken()
 	if len(broken) == 0 {

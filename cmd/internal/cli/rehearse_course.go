@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// different leaves out losses that take away the same replicas as a bigger one: the only zone of a region, and the node of a
-// zone's only replica.
+// different drops failures that affect the same replicas as a larger one: the only zone of a region, and the node of a zone's only
+// replica.
 func different(losses []fleet.Loss) []fleet.Loss {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(losses, func(l fleet.Loss) bool {
@@ -24,10 +24,10 @@ func different(losses []fleet.Loss) []fleet.Loss {
 	})
 }
 
-// course says how a plan runs without any loss.
+// course is the timing of a plan when no failure is injected.
 type course struct {
 	took   time.Duration
-	begins map[string]time.Time // by the step's ID
+	begins map[string]time.Time // by step ID
 }
 
 func usualCourse(ctx context.Context, s scene) (course, error) {
@@ -49,11 +49,11 @@ func usualCourse(ctx context.Context, s scene) (course, error) {
 	return c, errors.Join(err, faults(model))
 }
 
-// sameMoment is less than it takes to restart anything.
+// sameMoment is shorter than any restart.
 const sameMoment = time.Second
 
-// moments returns one trial of a loss for each step of a plan, or a single one if the plan is empty. A step that takes no time
-// counts as the same moment as the next one.
+// moments returns one trial of a failure for each step, or a single trial if the plan is empty. It skips non-disruptive steps shorter
+// than minStepDuration, which are equivalent to the next step.
 func (c course) moments(plan *planner.Plan, trial fleet.Trial) []fleet.Trial {
 	if plan.Empty() {
 		return []fleet.Trial{trial}

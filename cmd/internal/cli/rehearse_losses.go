@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// lose rehearses the plan with losses, and shows how that ends.
+// lose implements --lose and --every-loss.
 func (a rehearseCmd) lose(ctx context.Context, s scene, plan *planner.Plan, o rehearseOptions) error {
 	if o.everyLoss {
 		return a.everyLoss(ctx, s, plan, o)
@@ -47,7 +47,7 @@ func (a rehearseCmd) lose(ctx context.Context, s scene, plan *planner.Plan, o re
 	return a.loseOnce(ctx, s, trial, o)
 }
 
-// loseOnce shows a single loss as it happens.
+// loseOnce simulates one failure and prints its events.
 func (a rehearseCmd) loseOnce(ctx context.Context, s scene, trial fleet.Trial, o rehearseOptions) error {
 	model, in, plan, err := s.start(ctx)
 	if err != nil {
@@ -65,7 +65,7 @@ func (a rehearseCmd) loseOnce(ctx context.Context, s scene, trial fleet.Trial, o
 	return errors.Join(stuck(outcome), faults(model))
 }
 
-// everyLoss tries each loss during each step.
+// everyLoss simulates each failure at each step.
 func (a rehearseCmd) everyLoss(ctx context.Context, s scene, plan *planner.Plan, o rehearseOptions) error {
 	usual, err := usualCourse(ctx, s)
 	if err != nil {
@@ -85,7 +85,7 @@ func (a rehearseCmd) everyLoss(ctx context.Context, s scene, plan *planner.Plan,
 	return stuck(outcomes...)
 }
 
-// worstOf runs all trials, several at the same time, and returns the worst outcome of each loss.
+// worstOf runs the trials in parallel, and returns the worst outcome of each failure. Trials of the same failure must be adjacent.
 func worstOf(ctx context.Context, s scene, trials []fleet.Trial) ([]fleet.Outcome, error) {
 	outcomes := make([]fleet.Outcome, len(trials))
 	group, ctx := errgroup.WithContext(ctx)
@@ -112,7 +112,7 @@ func worstOf(ctx context.Context, s scene, trials []fleet.Trial) ([]fleet.Outcom
 	return worst, nil
 }
 
-// try rehearses one loss without printing anything.
+// try runs one trial without printing anything.
 func try(ctx context.Context, s scene, trial fleet.Trial) (fleet.Outcome, error) {
 	model, in, plan, err := s.start(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func try(ctx context.Context, s scene, trial fleet.Trial) (fleet.Outcome, error)
 	return outcome, nil
 }
 
-// stuck returns the error for losses after which the same command did not finish the work.
+// stuck returns the error for failures after which re-running the command did not finish the rollout.
 func stuck(outcomes ...fleet.Outcome) error {
 	var errs []error
 	for _, o := range outcomes {

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/planner/fleet"
 )
 
-// A saved plan that removes a cluster is rehearsed to its end, whether that cluster was reachable or lost.
+// A saved plan that removes a cluster is simulated to completion, whether that cluster is reachable or lost.
 func TestRehearseSavedClusterRemoval(t *testing.T) {
 	t.Parallel()
 	const (

@@ -15,18 +15,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scene is what a rehearsal starts from. It can be started any number of times.
+// scene describes the initial and desired state of a rehearsal. It can be simulated any number of times.
 type scene struct {
 	wanted  planner.Input
-	before  *planner.Input    // what exists already; nil: nothing
-	file    string            // the file that describes it
-	saved   *planner.Plan     // nil: the plan is made from what exists
-	replace regions.ReplicaID // whose disk is lost, and replaced; zero: it is an apply
+	before  *planner.Input    // nil means empty clusters
+	file    string            // the file that describes the initial state
+	saved   *planner.Plan     // if nil, a new plan is built
+	replace regions.ReplicaID // the replica that loses its volume; zero simulates an apply
 	restart time.Duration
-	uids    map[string]string // of the clusters, as a saved plan names them
+	uids    map[string]string // from a saved plan
 }
 
-// start creates a new model in the state of the scene.
+// start returns a new simulator in the initial state, with the planner input and the plan to run.
 func (s scene) start(ctx context.Context) (*fleet.Fleet, planner.Input, *planner.Plan, error) {
 	model := fleet.New(s.wanted.Topology, fleet.Assumptions{
 		Start: modelStart(), Restart: s.restart, UIDs: s.uids, GrowsAtMount: s.wanted.RestartToGrow,
@@ -53,7 +53,7 @@ func (s scene) start(ctx context.Context) (*fleet.Fleet, planner.Input, *planner
 	return model, in, plan, nil
 }
 
-// losable returns the topology that has all replicas of the rehearsal, also those that leave.
+// losable returns a topology that also includes the replicas that the plan removes.
 func (s scene) losable() *regions.Topology {
 	if s.before == nil {
 		return s.wanted.Topology
@@ -61,10 +61,9 @@ func (s scene) losable() *regions.Topology {
 	return fleet.Spanning(s.before.Topology, s.wanted.Topology)
 }
 
-// mostRehearsed is the number of replicas up to which a rehearsal takes only minutes (docs/benchmarks.md has figures).
+// mostRehearsed limits a rehearsal to a few minutes (see docs/benchmarks.md).
 const mostRehearsed = 1000
 
-// scene returns what the rehearsal starts from.
 func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile string) (scene, error) {
 	d, err := a.session.Load(ctx)
 	if err != nil {
@@ -90,7 +89,7 @@ func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile stri
 	return s, err
 }
 
-// sceneFrom lets the rehearsal start from what another topology file describes.
+// sceneFrom sets the initial state from the --from topology.
 func (a rehearseCmd) sceneFrom(ctx context.Context, s *scene, file string) error {
 	data, err := session.ReadFile(ctx, file, a.session.AlsoRead...)
 	if err != nil {
@@ -124,7 +123,7 @@ func has(t *regions.Topology, cluster string) bool {
 	return found
 }
 
-// savedScene lets it start from what a saved plan had found.
+// savedScene sets the initial state to the one recorded in a saved plan.
 func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) error {
 	saved, err := readPlan(file)
 	if err != nil {
@@ -145,7 +144,7 @@ func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) er
 	if before, installed := fleet.Former(saved, all); installed {
 		s.before = &before
 	}
-	s.wanted.NewDisks, s.wanted.RestartToGrow = saved.Basis.NewDisks, saved.Basis.RestartToGrow // for the runs after a loss
+	s.wanted.NewDisks, s.wanted.RestartToGrow = saved.Basis.NewDisks, saved.Basis.RestartToGrow // for re-runs after an injected failure
 	s.wanted.Without, s.wanted.SkipDataVolumeChecks = saved.Without, saved.Basis.SkipDataVolumeChecks
 	s.saved, s.file, s.uids = saved.Plan, file, fleet.UIDs(saved)
 	noteNameServer(s.saved, s.wanted.Topology)
@@ -170,9 +169,8 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 	return in, nil
 }
 
-// bring installs what has to exist when the rehearsal begins.
 func bring(ctx context.Context, model *fleet.Fleet, in planner.Input, file string) error {
-	in.CheckManifests = false // this deployment runs already
+	in.CheckManifests = false // this deployment is already running
 	in = model.Observe(in)
 	plan := planner.Build(in)
 	err := session.Runnable(plan)

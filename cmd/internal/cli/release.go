@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// releaseCmd is one call of `quorate release`.
 type releaseCmd struct{ *app }
 
 func releaseCommand(a *app) *cobra.Command {
@@ -59,8 +58,8 @@ func (a releaseCmd) release(ctx context.Context, names []string, takeBack bool, 
 	}})
 }
 
-// clustersNamed returns the clusters that the names stand for, each a cluster or a region, in rollout order. Without names it
-// returns all clusters. Unknown names are reported together.
+// clustersNamed expands cluster and region names to clusters, in rollout order. Without names, it returns all clusters. It reports all
+// unknown names together.
 func clustersNamed(t *regions.Topology, names []string) ([]string, error) {
 	var out, known []string
 	found := map[string]bool{}

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestReleasedBytes compares today's output with that of commit 94c3d5b9 (testdata/released/README.md).
+// TestReleasedBytes compares the current output with that of commit 94c3d5b9 (see testdata/released/README.md).
 func TestReleasedBytes(t *testing.T) {
 	t.Parallel()
 	topologies, err := filepath.Glob("testdata/released/*.yaml")

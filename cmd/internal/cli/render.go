@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/kustomize/tree"
 )
 
-// renderCmd is one call of `quorate render`.
 type renderCmd struct{ *app }
 
 func renderCommand(a *app) *cobra.Command {
@@ -48,7 +47,7 @@ func (a renderCmd) render(ctx context.Context, dir string, force bool) error {
 	if err := tree.Write(dir, d.Rendering, tree.Options{Force: force}); err != nil {
 		err = fmt.Errorf("deployment %s (-o %s): %w", d.Topology.Metadata.Name, dir, err)
 		if _, disk := errors.AsType[*fs.PathError](err); disk {
-			return err // a problem of the disk, not of the input
+			return err // a file system error, not invalid input
 		}
 		return failure.Advise(failure.Invalid(err), "resolve the problem with each file listed above, or choose another directory with -o")
 	}

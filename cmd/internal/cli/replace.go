@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// replaceCmd is one call of `quorate replace`.
 type replaceCmd struct{ *app }
 
 func replaceCommand(a *app) *cobra.Command {
@@ -57,7 +56,7 @@ func replaceCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// planAll returns the plan that moves all replicas to the disks of the topology.
+// planAll builds the plan that migrates all replicas to the topology's StorageClass and volume size.
 func (a replaceCmd) planAll(ctx context.Context) (planned, error) {
 	w, observed, err := a.session.Look(ctx, false, session.CountVoters)
 	if err != nil {
@@ -69,7 +68,7 @@ func (a replaceCmd) planAll(ctx context.Context) (planned, error) {
 	w.AskStorage(ctx, observed)
 	w.AskRoom(ctx, observed)
 	if all := w.Topology.Replicas(); len(all) > 0 {
-		w.CheckRemoval(ctx, observed, all[0].ID) // one member shows whether the command works
+		w.CheckRemoval(ctx, observed, all[0].ID) // one member is enough to verify the removal command
 	}
 	return planned{w, observed, session.BuildPrechecked(ctx, w, observed, planner.BuildReplaceAll)}, nil
 }
@@ -105,7 +104,7 @@ func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost str
 	}})
 }
 
-// leaveClaimsFlag is the flag of every command that may give up disks.
+// leaveClaimsFlag is for commands that may retain PVCs.
 func leaveClaimsFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "keep the original name of a removed replica's PVC if quorate "+
 		"cannot move its PV to a new PVC named kept-* (for example, because RBAC or a quota prevents it)")

@@ -21,25 +21,25 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// reportFlag is the flag of every command that makes a plan.
+// reportFlag is for commands that build a plan.
 func reportFlag(cmd *cobra.Command) {
 	cmd.Flags().StringArray("report", nil, "write a report of the plan and its result to `FILE`: .html, .json, or .xml for JUnit "+
 		"(repeatable)")
 }
 
-// reports are the files to which a command's report is written.
+// reports holds a command's report and the files to write it to.
 type reports struct {
-	*report.Recorder // nil: no report is wanted
+	*report.Recorder // nil without --report
 	files            []string
 }
 
-// beginReport checks that the report can be written, before anything else is done.
+// beginReport checks that the report files are writable before the command starts, and creates the recorder.
 func (a *app) beginReport(cmd *cobra.Command) error {
 	files, err := cmd.Flags().GetStringArray("report")
 	switch {
 	case err != nil || !cmd.Flags().Changed("report"):
-		return nil // most commands have none
-	case len(files) == 0: // what pflag returns for a flag without a name
+		return nil // most commands have no report
+	case len(files) == 0: // pflag returns no values for --report=""
 		files = []string{""}
 	}
 	var problems *multierror.Error
@@ -61,7 +61,7 @@ func tryReport(file string) error {
 	pending, err := atomicfile.Prepare(file, nil, nil)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
-			err = failed.Err // its path is that of a temporary file
+			err = failed.Err // omit the path of the temporary file
 		}
 		return fmt.Errorf("cannot write %s: %w", file, err)
 	}
@@ -71,7 +71,7 @@ func tryReport(file string) error {
 
 func ending(file string) string { return strings.ToLower(filepath.Ext(file)) }
 
-// save writes what is known so far. Readers of a file see either all of that or all of the earlier content.
+// save writes the report so far, replacing each file atomically.
 func (r reports) save() error {
 	var problems *multierror.Error
 	for _, file := range r.files {
@@ -88,21 +88,20 @@ func (r reports) save() error {
 }
 
 func replaceReport(file string, text []byte) error {
-	pending, err := atomicfile.Prepare(file, text, func(f *os.File) error { return f.Chmod(0o644) }) // others have to read it
+	pending, err := atomicfile.Prepare(file, text, func(f *os.File) error { return f.Chmod(0o644) }) // other users need to read it
 	if err != nil {
 		return err
 	}
 	return pending.Replace(file)
 }
 
-// saveReport writes the report in case the run is killed. If that fails, there is only a note: the end of the command reports it.
+// saveReport writes the report in case the run is killed. A failure only prints a note, because saveFinalReport reports it.
 func (a *app) saveReport() {
 	if err := a.reports.save(); err != nil {
 		fmt.Fprintf(a.err, "note: %v; the run continues\n", err)
 	}
 }
 
-// endReport writes the report for the last time.
 func (p *process) endReport(err error) error {
 	ending := report.Ending{Exit: exitCode(err)}
 	var pending pendingChanges
@@ -113,13 +112,13 @@ func (p *process) endReport(err error) error {
 	return p.reports.save()
 }
 
-// minuted is an audience that also records the run for the report.
+// minuted displays a run's events and also records them in the report.
 type minuted struct {
 	recorder *report.Recorder
 	session.Audience
 }
 
-// Event passes the event on to both.
+// Event records and displays e.
 func (r minuted) Event(e rollout.Event) {
 	r.recorder.Event(e)
 	r.Audience.Event(e)

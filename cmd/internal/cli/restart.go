@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restartCmd is one call of `quorate restart`.
 type restartCmd struct{ *app }
 
 func restartCommand(a *app) *cobra.Command {
@@ -50,7 +49,7 @@ func (a restartCmd) restart(ctx context.Context, args []string, instead bool, ho
 			return planned{}, err
 		}
 		wish.Instead = instead
-		w, observed, err := a.session.Look(ctx, false, session.CountVoters) // the promise depends on them
+		w, observed, err := a.session.Look(ctx, false, session.CountVoters) // fault tolerance depends on the voters
 		if err != nil {
 			return planned{}, err
 		}
@@ -59,7 +58,7 @@ func (a restartCmd) restart(ctx context.Context, args []string, instead bool, ho
 	}})
 }
 
-// toRestart is what was named: nothing, a cluster, or a replica as plans name it.
+// toRestart parses an optional CLUSTER or CLUSTER/POD argument. No argument selects all replicas.
 func toRestart(t *regions.Topology, args []string) (planner.Restart, error) {
 	if len(args) == 0 {
 		return planner.Restart{}, nil

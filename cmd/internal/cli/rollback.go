@@ -17,7 +17,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rollbackCmd is one call of `quorate rollback`.
 type rollbackCmd struct{ *app }
 
 func rollbackCommand(a *app) *cobra.Command {
@@ -60,7 +59,6 @@ func (a rollbackCmd) rollback(ctx context.Context, run string, how consent) erro
 	}})
 }
 
-// planBack returns the plan of a rollback.
 func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way regions.WayBack) planned {
 	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", regions.InLine(way.To.ID),
 		way.To.Started.UTC().Format(time.RFC3339))
@@ -80,8 +78,8 @@ func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way 
 	return planned{w, observed, plan}
 }
 
-// doubted asks whether to go back to a run that too few clusters have on record: anybody who may write in one namespace can put
-// a run into the record there.
+// doubted prompts before a rollback to a run that too few clusters have recorded. Anyone with write access to one namespace could forge a
+// run in its state ConfigMap.
 func (a *app) doubted(ctx context.Context, way regions.WayBack, approved bool) error {
 	run := regions.InLine(way.To.ID)
 	if approved || !a.inTerminal {
@@ -98,8 +96,8 @@ func (a *app) doubted(ctx context.Context, way regions.WayBack, approved bool) e
 	return err
 }
 
-// answered does what rollout.onFailure asks for after a failed run, and returns the errors of both. If the same pod templates
-// have worked before, as when a repair or new certificates fail, going back to others would not help.
+// answered applies rollout.onFailure after a failed run, and returns the combined outcome. It does not roll back if the same pod
+// templates have worked before, as when a repair or a certificate renewal fails.
 func (a *app) answered(ctx context.Context, w *session.Clusters, plan *planner.Plan, stopped error) error {
 	if !is[*rollout.Stopped](stopped) || exitCode(stopped) != ExitError || w.TakesBack != "" || plan.Summary.Disruptive == 0 {
 		return stopped
@@ -117,16 +115,16 @@ func (a *app) answered(ctx context.Context, w *session.Clusters, plan *planner.P
 	}
 	if err != nil {
 		next := nextStep(err)
-		if is[*rollout.Stopped](err) { // from now on the file that was applied is refused
+		if is[*rollout.Stopped](err) { // apply now refuses the topology that was rolled back
 			next = "fix the cause shown above, then run `quorate rollback` to finish the remaining steps of the rollback"
 		}
 		return failure.Advise(errors.New("the run failed, and the automatic rollback also failed: "+err.Error()),
-			next) // exits like the run
+			next) // not wrapped, so the exit code is that of the failed run
 	}
 	return failure.Advise(errRolledBack, retry)
 }
 
-// adviseWayOut suggests the rollback after a failed run, if one is possible.
+// adviseWayOut suggests a rollback after a failed run, if one is possible.
 func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped error) error {
 	if w.Aside {
 		return stopped
@@ -138,19 +136,18 @@ func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped err
 	return failure.Advise(stopped, nextStep(stopped)+". To revert the change instead, run `quorate rollback`")
 }
 
-// noteWayOut does the same in a new plan.
+// noteWayOut adds the same suggestion to a new plan.
 func (a *app) noteWayOut(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) {
 	if out := a.session.WayOut(ctx, w, observed); out != nil {
 		plan.Notes = append(plan.Notes, "run "+regions.InLine(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
 	}
 }
 
-// goBackTo puts back what ran before a run.
 func (a *app) goBackTo(ctx context.Context, w *session.Clusters, way regions.WayBack, how consent) error {
 	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) { return a.wayBack(ctx, w, way) }})
 }
 
-// goBackUnasked does so for rollout.onFailure.
+// goBackUnasked rolls back without a prompt, for rollout.onFailure.
 func goBackUnasked(ctx context.Context, a *app, w *session.Clusters, way regions.WayBack) error {
 	return a.change(ctx, change{consent: consent{approved: true}, plan: func(ctx context.Context) (planned, error) {
 		p, err := a.wayBack(ctx, w, way)
@@ -161,7 +158,7 @@ func goBackUnasked(ctx context.Context, a *app, w *session.Clusters, way regions
 	}})
 }
 
-// needsAPerson fails for a rollback that removes replicas: nothing brings a member back, and nobody has seen this plan.
+// needsAPerson rejects an automatic rollback that removes replicas, because removal is irreversible and the plan was not reviewed.
 func needsAPerson(plan *planner.Plan) error {
 	if plan.Summary.Removed+len(plan.Leavers) == 0 {
 		return nil
@@ -170,7 +167,6 @@ func needsAPerson(plan *planner.Plan) error {
 		"run `quorate rollback` to review and approve the plan")
 }
 
-// wayBack returns the plan that does so.
 func (a *app) wayBack(ctx context.Context, w *session.Clusters, way regions.WayBack) (planned, error) {
 	back, observed, err := a.session.BackTo(ctx, w, way)
 	if err != nil {
@@ -179,8 +175,8 @@ func (a *app) wayBack(ctx context.Context, w *session.Clusters, way regions.WayB
 	return a.planBack(back, observed, way), nil
 }
 
-// goOnBack finishes a rollback that an earlier run began. The command then ends like one that rolled back by itself. A dry run
-// gets the plan that would do so.
+// goOnBack finishes an interrupted automatic rollback, and returns errRolledBack if that succeeds. In a dry run, it returns the plan
+// instead.
 func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.WayBack, how consent) (planned, error) {
 	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n", regions.InLine(way.To.ID))
 	if how.dryRun {
@@ -189,8 +185,6 @@ func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.Way
 	return planned{}, cmp.Or(a.goBackTo(ctx, w, way, how), failure.Advise(errRolledBack, retry))
 }
 
-// retry is the advice for a topology that was rolled back.
 const retry = "fix the topology, then run `quorate apply`. To retry the same change instead, run `quorate apply --reapply`"
 
-// errRolledBack is the error of a command whose run failed and was rolled back.
 var errRolledBack = errors.New("the run failed and was rolled back")

@@ -18,14 +18,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// app is one invocation: the process with its settings.
+// app is the state of one invocation: the process, its settings and its session.
 type app struct {
 	*process
 	settings *viper.Viper
 	log      *slog.Logger
-	session  *session.Session // nil until the settings are read
-	wishes   wishes           // what flags say about a plan
-	dryRun   bool             // of a command without a plan
+	session  *session.Session // nil until the settings are loaded
+	wishes   wishes
+	dryRun   bool // for commands that build no plan
 }
 
 // newRoot builds the command tree.
@@ -56,7 +56,7 @@ func (a *app) rootCommand() *cobra.Command {
 	a.setHelp(root)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
-			return unknownCommand(cmd, cmd.Flags().Args()) // the flag is one of a command that does not exist
+			return unknownCommand(cmd, cmd.Flags().Args()) // the flag belongs to an unknown command
 		}
 		advice := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
 		if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok && wrong.GetFlag().Value.Type() == "duration" {
@@ -82,13 +82,14 @@ func (a *app) rootCommand() *cobra.Command {
 		certsCommand(a), historyCommand(a), rollbackCommand(a), drillCommand(a), regionCommand(a), destroyCommand(a), terraformCommand(a),
 		sqlCommand(a), volumesCommand(a),
 	)
-	root.CompletionOptions.DisableDefaultCmd = true // completionCommand has examples
+	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
 	addFlagAliases(root)
 	completions{a}.addTo(root)
 	return root
 }
 
-// configure reads the settings. Flags take precedence over QUORATE_* variables, and these over the settings file.
+// configure loads the settings and creates the logger and session. Flags take precedence over QUORATE_* variables, which take precedence
+// over the settings file.
 func (a *app) configure(cmd *cobra.Command) error {
 	if err := cmd.ValidateFlagGroups(); err != nil {
 		return failure.Advise(failure.Invalid(explainFlagGroup(err)),
@@ -119,7 +120,6 @@ func (a *app) configure(cmd *cobra.Command) error {
 	return a.beginReport(cmd)
 }
 
-// newSession returns the session in which a command works, according to its settings.
 func (a *app) newSession(command string) *session.Session {
 	path := func(setting string) string { return homePath(a.settings.GetString(setting), a.env) }
 	return &session.Session{
@@ -131,7 +131,6 @@ func (a *app) newSession(command string) *session.Session {
 	}
 }
 
-// defaultTopology is the topology file if none is named.
 const defaultTopology = "topology.yaml"
 
 func (a *app) readSettings(known *pflag.FlagSet) error {
@@ -169,7 +168,7 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 
 func (a *app) json() bool { return a.settings.GetString("output") == "json" }
 
-// noArguments refuses arguments with the documented exit code.
+// noArguments is like cobra.NoArgs, but exits with the code for invalid input.
 func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		err := fmt.Errorf("`%s` takes no arguments, but got %q", cmd.CommandPath(), strings.Join(args, " "))
@@ -178,7 +177,7 @@ func noArguments(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// atMostOne accepts one argument or none, and refuses more with the documented exit code.
+// atMostOne rejects more than one argument as invalid input. what describes the expected argument.
 func atMostOne(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 1 {
@@ -188,7 +187,7 @@ func atMostOne(what string) cobra.PositionalArgs {
 	}
 }
 
-// exactlyOne accepts one argument, and says what it should be if there is none or more.
+// exactlyOne requires one non-empty argument. what describes it.
 func exactlyOne(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {
@@ -207,7 +206,7 @@ func groupCommand(use, short string, children ...*cobra.Command) *cobra.Command 
 	return cmd
 }
 
-// helpOrUnknown is what a command does that only has subcommands: it shows its help, or refuses an unknown one.
+// helpOrUnknown is the action of a command that only has subcommands.
 func helpOrUnknown(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return cmd.Help()

@@ -16,7 +16,6 @@ import (
 	"quorate.dev/quorate/regions/edit"
 )
 
-// scaleCmd is one call of `quorate scale`.
 type scaleCmd struct{ *app }
 
 func scaleCommand(a *app) *cobra.Command {
@@ -102,7 +101,7 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, how consent) erro
 	return err
 }
 
-// editReplicas makes the edit in memory, and renders the objects of every cluster from it.
+// editReplicas edits the topology in memory, and builds every cluster's objects from the result.
 func (a scaleCmd) editReplicas(ctx context.Context, targets []string) (topologyEdit, *session.Deployment, error) {
 	e := topologyEdit{file: a.settings.GetString("file")}
 	var err error
@@ -114,7 +113,7 @@ func (a scaleCmd) editReplicas(ctx context.Context, targets []string) (topologyE
 		return e, nil, session.InvalidTopology{File: e.file, Problems: problems}
 	}
 	if e.changes, err = edit.Resolve(now, targets); err != nil {
-		if len(problems.Errors()) > 0 { // the target may be unknown because its part of the file was not read
+		if len(problems.Errors()) > 0 { // the target may be in a part of the file that failed to parse
 			return e, nil, session.InvalidTopology{File: e.file, Problems: problems}
 		}
 		return e, nil, failure.Invalid(err)
@@ -134,7 +133,6 @@ func (a scaleCmd) editReplicas(ctx context.Context, targets []string) (topologyE
 	return e, d, err
 }
 
-// announceEdit shows the edit and the plan before anything is written.
 func (a scaleCmd) announceEdit(e topologyEdit, plan *planner.Plan, planOnly bool) error {
 	shown := view.Edit{File: e.file, Replicas: e.changes, Lines: edit.Diff(e.before, e.after)}
 	if !a.json() {
@@ -148,7 +146,7 @@ func (a scaleCmd) announceEdit(e topologyEdit, plan *planner.Plan, planOnly bool
 	return errors.Join(view.EditLine(a.out, shown), view.PlanLine(a.out, plan))
 }
 
-// write writes the edited file, and reports whether it had to be changed.
+// write reports whether the file was changed.
 func (a scaleCmd) write(e topologyEdit) (bool, error) {
 	if !e.changed() {
 		return false, nil

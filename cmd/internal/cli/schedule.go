@@ -16,14 +16,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scheduleOptions are where and when a command runs by itself.
+// scheduleOptions holds the flags shared by `certs schedule` and `drill schedule`.
 type scheduleOptions struct{ cron, timeZone, name, image, namespace string }
 
-// scheduledRun is the command that a CronJob runs.
+// scheduledRun is the quorate command that a CronJob runs.
 type scheduledRun struct {
-	name  string // what it does: the name of the directory with its files, and of a volume
+	name  string // names the ConfigMap volume and its mount path
 	args  []any
-	files map[string]any // by name, including topology.yaml
+	files map[string]any // by file name, including topology.yaml
 }
 
 func (s *scheduleOptions) flags(cmd *cobra.Command, name, namespace string) {
@@ -36,7 +36,7 @@ func (s *scheduleOptions) flags(cmd *cobra.Command, name, namespace string) {
 	cmd.Flags().StringVar(&s.namespace, "namespace", namespace, "`namespace` of the CronJob")
 }
 
-// longestCronJob is the longest possible name of a CronJob: its controller appends eleven characters for each Job.
+// longestCronJob leaves room for the 11 characters that the CronJob controller appends to each Job name.
 const longestCronJob = 52
 
 func (s scheduleOptions) check() error {
@@ -68,7 +68,7 @@ func checkTimeZone(zone string) error {
 	return nil
 }
 
-// printSchedule prints the objects, and says where to apply them and what they need.
+// printSchedule prints the objects as YAML, preceded by instructions for applying them.
 func (a *app) printSchedule(run scheduledRun, s scheduleOptions, where string) error {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", where)
@@ -88,7 +88,8 @@ func (a *app) printSchedule(run scheduledRun, s scheduleOptions, where string) e
 	return err
 }
 
-// scheduled returns the objects. The pod meets the Pod Security level restricted, and has no token for its cluster.
+// scheduled returns the Namespace, ConfigMap and CronJob. The pod meets the restricted Pod Security Standard and has no ServiceAccount
+// token.
 func scheduled(run scheduledRun, s scheduleOptions) []map[string]any {
 	name, dir := s.name, "/"+run.name
 	meta := map[string]any{"name": name, "namespace": s.namespace}

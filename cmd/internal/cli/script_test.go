@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 )
 
-// hurried makes commands under the race detector end at once: by default each waits for a second, and there are hundreds.
+// hurried disables the race detector's one-second sleep at exit, because the tests run hundreds of commands.
 const hurried = "atexit_sleep_ms=0"
 
 func TestMain(m *testing.M) {
@@ -29,13 +29,13 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"quorate": func() { os.Exit(Main()) }})
 }
 
-// TestScripts drives the command line: each script runs the real commands in a fresh directory. `exits CODE quorate …` checks
-// the documented exit code. What the commands print on standard error is in testdata/said, in a file for each script. With
-// -update the golden output becomes what the commands print now: read the difference.
+// TestScripts runs each script in testdata/script with the real commands, in a fresh directory. `exits CODE quorate …` checks the exit
+// code. Each script's standard error is compared with a golden file in testdata/said. Use -update to regenerate the golden files, and
+// review the diff.
 func TestScripts(t *testing.T) {
 	var mu sync.Mutex
 	said := map[string]*strings.Builder{}
-	t.Cleanup(func() { // once all scripts have ended
+	t.Cleanup(func() { // runs after all scripts have finished
 		for _, script := range slices.Sorted(maps.Keys(said)) {
 			assert.Check(t, golden.String(said[script].String(), filepath.Join("said", script+".golden")))
 		}
@@ -72,22 +72,22 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// transcript is the key for what the commands of a script have printed.
+// transcript is the key for a script's recorded standard error.
 type transcript struct{}
 
-// exits is subprocess.Exits, and also records standard error.
+// exits wraps [subprocess.Exits] and also records standard error.
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	subprocess.Exits(ts, neg, args)
 	heard := ts.Value(transcript{}).(*strings.Builder)
 	places := strings.NewReplacer(ts.Getenv("WORK"), "$WORK", ts.Getenv("EXAMPLE"), "$EXAMPLE")
 	fmt.Fprintf(heard, "$ %s\n", places.Replace(strings.Join(args[1:], " ")))
 	for line := range strings.Lines(ts.ReadFile("stderr")) {
-		// The log contains times, and a slow machine causes messages about what a command waits for.
+		// Log lines contain timestamps, and "waiting for" messages appear only on a slow machine.
 		if !strings.HasPrefix(line, "time=") && !strings.HasPrefix(line, "waiting for ") {
 			heard.WriteString(places.Replace(firstFailure.ReplaceAllString(line, "$1…")))
 		}
 	}
 }
 
-// firstFailure matches the first question that a cluster did not answer: if there were several at once, it can be any of them.
+// firstFailure matches the first failed request to an unreachable cluster, which varies because requests run in parallel.
 var firstFailure = regexp.MustCompile(`(is unreachable: |\()[^(]*?connection refused`)

@@ -18,15 +18,13 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// sqlCmd is one call of `quorate sql`.
 type sqlCmd struct{ *app }
 
-// sqlOptions are its flags.
 type sqlOptions struct {
 	cluster, replica, statement string
-	// states: there is a statement, if only an empty one: a script's variable may have been empty.
+	// states is true if --execute was passed, even with an empty value, such as an unset variable in a script.
 	states bool
-	names  bool // the same for a replica
+	names  bool // the same for --replica
 }
 
 func sqlCommand(a *app) *cobra.Command {
@@ -57,7 +55,7 @@ func sqlCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// failedClient is the error for a client that has ended with another code than 0. It has said why itself.
+// failedClient reports a non-zero exit code of the database client, which has printed its own error.
 type failedClient struct{ code int }
 
 func (f failedClient) Error() string {
@@ -86,7 +84,7 @@ func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
 	fmt.Fprintln(a.err, "using replica "+seat.ID.String())
 	code, err := a.attached(ctx, func(ctx context.Context, streams kube.Streams) (int, error) {
 		if o.states && streams.Sizes == nil {
-			streams.In = nil // a loop that reads lines and calls this for each goes on with the next one
+			streams.In = nil // do not consume the input of a calling shell loop
 		}
 		return w.Work(ctx, seat, streams, words...)
 	})
@@ -96,7 +94,7 @@ func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
 	return err
 }
 
-// place checks where to work, and returns the replica if one is named.
+// place checks --cluster and --replica, and returns the replica if one is specified.
 func (o sqlOptions) place(w *session.Clusters) (regions.ReplicaID, error) {
 	var none regions.ReplicaID
 	names := replicaNames(w.Topology)
@@ -121,7 +119,7 @@ func (o sqlOptions) seat(ctx context.Context, w *session.Clusters, named regions
 	return w.FindSeat(ctx, o.cluster)
 }
 
-// arguments returns what the client gets after its own arguments.
+// arguments returns the arguments to append to the profile's client command.
 func (o sqlOptions) arguments(w *session.Clusters, words []string) ([]string, error) {
 	client := w.Profile.Client
 	switch {
@@ -140,7 +138,7 @@ func (o sqlOptions) arguments(w *session.Clusters, words []string) ([]string, er
 	return words, nil
 }
 
-// byHand returns the command that does the same without quorate.
+// byHand returns the equivalent kubectl command line.
 func byHand(w *session.Clusters, cluster string) string {
 	for _, r := range w.Topology.Replicas() {
 		c, _ := w.Topology.ClusterByName(r.ID.Cluster)
@@ -157,14 +155,14 @@ func byHand(w *session.Clusters, cluster string) string {
 	return "kubectl exec"
 }
 
-// attached runs something with the standard streams. If people sit at both ends, it has the terminal to itself meanwhile: every
-// key goes there, also Ctrl-C. Afterwards the terminal is as before, however that ended.
+// attached calls run with the standard streams. If both input and output are a terminal, it switches to raw mode, so that run receives
+// every key, including Ctrl-C. The terminal is always restored afterwards.
 func (a sqlCmd) attached(ctx context.Context, run func(context.Context, kube.Streams) (int, error)) (int, error) {
 	file, isFile := a.in.(*os.File)
 	if !a.inTerminal || !a.outTerminal || !isFile {
 		streams := kube.Streams{In: a.in, Out: a.files, Err: a.err}
 		if a.inTerminal {
-			streams.In = nil // nobody was asked for anything
+			streams.In = nil // the user sees no prompt, so do not wait for input
 		}
 		return run(ctx, streams)
 	}
@@ -172,16 +170,16 @@ func (a sqlCmd) attached(ctx context.Context, run func(context.Context, kube.Str
 	if err != nil {
 		return 0, fmt.Errorf("cannot attach the terminal to the client: %w", err)
 	}
-	defer func() { _ = term.Restore(int(file.Fd()), before) }() // nothing can be said if it fails: the terminal is gone
+	defer func() { _ = term.Restore(int(file.Fd()), before) }() // fails only if the terminal is gone
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return run(ctx, kube.Streams{In: file, Out: a.bare, Sizes: terminalSizes(ctx, file)})
 }
 
-// sizeLook is how often the size of the terminal is looked at. Not every system has a signal for its changes.
+// sizeLook is needed because not every platform signals a terminal resize.
 const sizeLook = 200 * time.Millisecond
 
-// terminalSizes sends the size of a terminal, and each new one, until ctx is done.
+// terminalSizes sends the current size and every change, until ctx is done.
 func terminalSizes(ctx context.Context, file *os.File) <-chan remotecommand.TerminalSize {
 	out := make(chan remotecommand.TerminalSize)
 	go func() {

@@ -14,12 +14,12 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// clientAPI is an API server with pods, of which only the second is ready. What runs there says what it was given, repeats what it
-// reads until a line "end", and ends with exit code 3.
+// clientAPI fakes a cluster with one ready pod. An exec session records its command, echoes its input until it reads "end", and exits
+// with code 3.
 type clientAPI struct {
 	emptyAPI
 	mu    sync.Mutex
-	ready string // a pod
+	ready string
 	ran   []string
 }
 
@@ -39,7 +39,7 @@ func (c *clientAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// The channels of the protocol (kubernetes.io, KEP-4006).
+// The channels of the WebSocket exec protocol (KEP-4006).
 const (
 	channelIn, channelOut, channelFailure, channelSize = 0, 1, 3, 4
 )
@@ -78,7 +78,7 @@ func (c *clientAPI) exec(w http.ResponseWriter, r *http.Request, pod string) {
 	_ = conn.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
 }
 
-// calls prepares a call of quorate for one cluster whose API server is c.
+// calls prepares a quorate process for a single cluster served by c.
 func (c *clientAPI) calls(t *testing.T, profile string, args ...string) *exec.Cmd {
 	t.Helper()
 	topology := fileOf(t, "topology.yaml", `apiVersion: quorate.dev/v1alpha1
@@ -93,13 +93,13 @@ spec:
   regions:
     - {name: us, clusters: [{name: use1, replicas: 3}]}
 `)
-	cmd := exec.Command("quorate", append(args, "-f", topology)...) // from TestMain, first in PATH
+	cmd := exec.Command("quorate", append(args, "-f", topology)...) // TestMain puts it first in PATH
 	cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "KUBECONFIG="+kubeconfigOf(t, map[string]string{"use1": serverOf(t, c)}),
 		"TERM=xterm-256color")
 	return cmd
 }
 
-// In a terminal the client gets every key and every size, and afterwards the terminal is as it was.
+// The client receives every key and every resize, and the terminal is restored afterwards.
 func TestClientHasTheTerminal(t *testing.T) {
 	t.Parallel()
 	api := &clientAPI{emptyAPI: emptyAPI{"use1", "us", "v1.34.2"}, ready: "bank-1"}
@@ -121,7 +121,7 @@ func TestClientHasTheTerminal(t *testing.T) {
 	}
 }
 
-// With a pipe the client gets what comes, and standard output has nothing but the client's.
+// The client receives the piped input, and standard output contains only the client's output.
 func TestClientInAPipe(t *testing.T) {
 	t.Parallel()
 	api := &clientAPI{emptyAPI: emptyAPI{"use1", "us", "v1.34.2"}, ready: "bank-1"}
@@ -144,7 +144,7 @@ func TestClientInAPipe(t *testing.T) {
 	}
 }
 
-// A command that is about one member runs in that one, also if another one is ready; a name that is wrong runs it in none.
+// --replica selects that replica even if it is not ready. With an invalid name, nothing runs.
 func TestClientInOneReplica(t *testing.T) {
 	t.Parallel()
 	api := &clientAPI{emptyAPI: emptyAPI{"use1", "us", "v1.34.2"}, ready: "bank-1"}

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// statusCmd is one call of `quorate status`.
 type statusCmd struct{ *app }
 
 func statusCommand(a *app) *cobra.Command {
@@ -48,7 +47,8 @@ func (a statusCmd) status(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wrong := w.WrongClusters(slices.Clone(observed)) // a wrong one in an evacuated region stays as it was seen
+	// cloned, so that a mismatched cluster in an evacuated region is not marked unreachable
+	wrong := w.WrongClusters(slices.Clone(observed))
 	status := a.seen(ctx, w, observed, wrong)
 	status.WayOut = a.session.WayOut(ctx, w, observed)
 	nameErr := a.nameStatus(ctx, w, observed, status)
@@ -66,7 +66,8 @@ func (a statusCmd) status(ctx context.Context) error {
 	return cmp.Or(wrong, silence, nameErr)
 }
 
-// seen collects what was seen. wrong is the error of clusters that are not the ones on record.
+// seen builds the status from the observations and database queries. mismatchErr reports clusters whose UID differs from the recorded
+// one.
 func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []planner.Observation, wrong error) *view.Status {
 	full := make(chan *fullness.Report, 1)
 	go func(observed []planner.Observation) { full <- w.AskFullness(ctx, observed) }(observed)
@@ -90,8 +91,8 @@ func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []pla
 	return status
 }
 
-// nameStatus asks the name server for the names of all replicas. In a sandbox without a permanent name server this process
-// answers the names itself, and says so; elsewhere no check is made.
+// nameStatus looks up the DNS names of all replicas. If no DNS server is configured, this process serves the names itself in a sandbox,
+// and skips the check elsewhere.
 func (a statusCmd) nameStatus(ctx context.Context, w *session.Clusters, observed []planner.Observation, status *view.Status) error {
 	if !canAsk(w, observed) {
 		status.Authority = "DNS records were not checked: the topology does not configure a DNS server to query"

@@ -9,14 +9,11 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 )
 
-// style returns the style for standard output.
 func (a *app) style() view.Style { return a.styleOf(a.outTerminal) }
 
-// narrationStyle returns the style for standard error.
 func (a *app) narrationStyle() view.Style { return a.styleOf(a.screen != nil) }
 
-// styleOf decides on colour (only for a terminal, and never if the user does not want it: https://no-color.org), on the width
-// and on the character set.
+// styleOf selects the colour, width and character set. Colour is used only on a terminal, and respects https://no-color.org.
 func (a *app) styleOf(terminal bool) view.Style {
 	if !terminal {
 		return view.Style{}
@@ -29,8 +26,8 @@ func (a *app) styleOf(terminal bool) view.Style {
 	return style
 }
 
-// logHandler writes the log to standard error. People get it as notes between the other messages. It has key=value pairs with
-// all details if more than warnings are asked for, if a program reads the output, and for servers, whose logs are collected.
+// logHandler returns a handler that prints log entries to standard error as plain notes. It uses key=value format for log levels below
+// warn, with JSON output, and for the long-running DNS commands, whose logs are collected.
 func (a *app) logHandler(cmd *cobra.Command, level slog.Level) slog.Handler {
 	serves := cmd.CommandPath() == "quorate dns serve" || cmd.CommandPath() == "quorate dns sync"
 	if serves || a.json() || level < slog.LevelWarn {
@@ -42,8 +39,7 @@ func (a *app) logHandler(cmd *cobra.Command, level slog.Level) slog.Handler {
 // dumb reports whether the terminal cannot move its cursor (terminfo(5)).
 func (a *app) dumb() bool { return a.env("TERM") == "dumb" }
 
-// unicode reports whether the locale's character set is UTF-8. Without any locale it assumes so (POSIX, "Internationalization
-// Variables": LC_ALL over LC_CTYPE over LANG).
+// unicode checks LC_ALL, LC_CTYPE and LANG, in that order (POSIX, "Internationalization Variables"). If none is set, it assumes UTF-8.
 func (a *app) unicode() bool {
 	for _, name := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
 		if value := a.env(name); value != "" {
@@ -54,7 +50,7 @@ func (a *app) unicode() bool {
 	return true
 }
 
-// display returns the terminal for the live display of a run, or nil if there is none that can show it.
+// display returns the terminal for a run's live progress display, or nil if there is no suitable one.
 func (a *app) display() *view.Screen {
 	if a.json() || a.dumb() {
 		return nil

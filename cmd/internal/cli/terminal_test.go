@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// typist is a person at a terminal, in a directory of their own, with three empty clusters.
+// typist runs quorate on a pseudo-terminal, in a temporary directory, against three empty clusters.
 type typist struct {
 	t   *testing.T
 	dir string
@@ -29,11 +29,11 @@ func newTypist(t *testing.T, version string) typist {
 	}
 }
 
-// types runs quorate on a terminal, types something, and returns what was shown. If an interrupt comes last, it waits for the
-// question before it.
+// types runs quorate, types the input, checks the exit code and returns the terminal output. A trailing Ctrl-C is sent only after the
+// prompt appears.
 func (ty typist) types(want int, typed string, args ...string) string {
 	ty.t.Helper()
-	cmd := exec.Command("quorate", args...) // from TestMain, first in PATH
+	cmd := exec.Command("quorate", args...) // TestMain puts it first in PATH
 	cmd.Dir, cmd.Env = ty.dir, ty.env
 	ahead, interrupted := strings.CutSuffix(typed, "\x03")
 	p := subprocess.OnTerminal(ty.t, cmd, ahead)
@@ -68,18 +68,18 @@ func (ty typist) shows(shown string, texts ...string) {
 	}
 }
 
-// On a terminal init asks for what is missing, and writes a file that is valid.
+// init prompts for missing values, and writes a valid topology.
 func TestInitOnATerminal(t *testing.T) {
 	t.Parallel()
 	ty := newTypist(t, "v1.34.2")
-	shown := ty.types(0, "My Bank\nbank\nno zone\n\n\ncockroachdb/cockroach:v25.4.1\n\n", "init") // what is wrong is asked again
+	shown := ty.types(0, "My Bank\nbank\nno zone\n\n\ncockroachdb/cockroach:v25.4.1\n\n", "init") // invalid answers repeat the prompt
 	ty.shows(shown, "[db]: ", "My Bank", "no zone", "[bank.db.internal]: ", "us-west1", "topology.yaml")
-	text := ty.read("topology.yaml") // with the image, so an empty answer was not accepted for it
+	text := ty.read("topology.yaml") // includes the image, so the empty answer was rejected
 	ty.shows(text, "name: bank", "zone: bank.db.internal", "image: cockroachdb/cockroach:v25.4.1", "zone: statefulSetPerZone")
 	ty.types(0, "", "validate")
 	ty.types(0, "", "plan", "--offline")
 
-	// Existing files are never overwritten, and that is said before anything is asked.
+	// An existing file is never overwritten, and init reports that before any prompt.
 	again := ty.types(10, "other\n", "init")
 	ty.shows(again, "topology.yaml")
 	if strings.Contains(again, "[db]") || ty.read("topology.yaml") != text {
@@ -87,7 +87,6 @@ func TestInitOnATerminal(t *testing.T) {
 	}
 }
 
-// If init is interrupted at a question, nothing is written.
 func TestInitOnATerminalInterrupted(t *testing.T) {
 	t.Parallel()
 	for name, typed := range map[string]string{"Ctrl-C": "bank\n\x03", "Ctrl-D": "bank\n\x04"} {
@@ -100,7 +99,7 @@ func TestInitOnATerminalInterrupted(t *testing.T) {
 	}
 }
 
-// On a terminal scale asks before it changes the file. Any answer but yes leaves the file unchanged, byte for byte.
+// Any answer but "yes" leaves the file unchanged, byte for byte.
 func TestScaleOnATerminal(t *testing.T) {
 	t.Parallel()
 	ty := newTypist(t, "v1.37.2")
@@ -136,7 +135,7 @@ func TestScaleOnATerminal(t *testing.T) {
 	}
 }
 
-// To run without a region's vote in the lock, people have to type its name, and then approve the plan.
+// To exclude a region from the lock quorum, the user must type its name and then approve the plan.
 func TestGiveUpARegion(t *testing.T) {
 	t.Parallel()
 	plan := &planner.Plan{Without: []string{"eu", "us"}}

@@ -21,7 +21,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// terraformCmd is one call of a command below `quorate terraform`.
 type terraformCmd struct{ *app }
 
 func terraformCommand(a *app) *cobra.Command {
@@ -54,7 +53,7 @@ func terraformExternalCommand(a *app) *cobra.Command {
 // longestQuery is far more than two paths need.
 const longestQuery = 1 << 20
 
-// externalPatience is short, since Terraform asks at every plan and somebody waits for it.
+// externalPatience is short, because Terraform runs the data source for every plan.
 const externalPatience = 4 * time.Second
 
 func (a terraformCmd) external(ctx context.Context) error {
@@ -82,7 +81,7 @@ func (a terraformCmd) external(ctx context.Context) error {
 	return json.NewEncoder(a.out).Encode(externalAnswer(in, planner.Build(in)))
 }
 
-// readQuery reads the whole query, as the data source requires. A null stands for a missing value.
+// readQuery reads all of the input, as the external data source protocol requires. A null value counts as unset.
 func readQuery(in io.Reader) (map[string]string, error) {
 	text, err := io.ReadAll(io.LimitReader(in, longestQuery+1))
 	switch {

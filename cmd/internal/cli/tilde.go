@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// homePath expands ~ to the home folder, as a shell would: settings files, variables of a pipeline and Terraform's query pass
-// through no shell, and shells do not expand it after the = of a flag.
+// homePath expands a leading ~ as a shell would. Settings files, CI variables and Terraform queries bypass the shell, and shells do not
+// expand --flag=~.
 func homePath(path string, env func(string) string) string {
 	rest, ok := strings.CutPrefix(path, "~")
 	if home := env("HOME"); ok && home != "" && (rest == "" || rest[0] == '/') {

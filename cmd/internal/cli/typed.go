@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// namedTopology makes a command work on the topology that is its argument, as if -f named it.
+// namedTopology treats the command's optional argument as the value of -f.
 func (a *app) namedTopology(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -26,10 +26,10 @@ func (a *app) namedTopology(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// topologyHead matches a line by which a topology is known even if it has a mistake. A saved plan is JSON, and has no such line.
+// topologyHead recognises a topology file even if it is not valid YAML. A saved plan is JSON and never matches.
 var topologyHead = regexp.MustCompile(`(?m)^(kind:[\pZ\p{Cf}]*["']?Topology\b|apiVersion:[\pZ\p{Cf}]*["']?quorate\.dev/)`)
 
-// isTopology tells a topology from a saved plan. A file that cannot be read, or is neither, is no topology.
+// isTopology distinguishes a topology file from a saved plan. It returns false for an unreadable or unrecognised file.
 func isTopology(file string) bool {
 	info, err := os.Stat(file)
 	if err != nil || !info.Mode().IsRegular() || info.Size() > planLimit {

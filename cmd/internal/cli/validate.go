@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// validateCmd is one call of `quorate validate`.
 type validateCmd struct{ *app }
 
 func validateCommand(a *app) *cobra.Command {
@@ -36,7 +35,7 @@ func validateCommand(a *app) *cobra.Command {
 	}
 }
 
-// validate only checks the file. If it has errors, the command prints the report and exits with 10.
+// validate prints all problems, and exits with code 10 if any of them is an error.
 func (a validateCmd) validate(ctx context.Context) error {
 	read, err := a.session.Declare(ctx)
 	var guaranteed *planner.Guarantee
@@ -57,7 +56,7 @@ func (a validateCmd) validate(ctx context.Context) error {
 	return reported(err)
 }
 
-// checkOverlays builds the overlays of the topology: a base that is missing or does not fit is an error of the topology too.
+// checkOverlays builds the overlays, and reports a missing or invalid base as a problem of the topology.
 func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, *planner.Guarantee, error) {
 	built, err := a.session.Build(read)
 	var invalid session.InvalidTopology
@@ -81,7 +80,6 @@ func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, 
 	return problems, nil, session.InvalidTopology{File: read.File, Problems: problems}
 }
 
-// lines returns the messages of an error, one for each if there are several.
 func lines(err error) []string {
 	if several, ok := errors.AsType[*multierror.Error](err); ok {
 		var out []string
@@ -93,7 +91,7 @@ func lines(err error) []string {
 	return []string{err.Error()}
 }
 
-// reported keeps the exit code of an error, but drops its text, since a view has printed it.
+// reported keeps the exit code of err but suppresses its message, which a view has already printed.
 func reported(err error) error {
 	if err == nil {
 		return nil

@@ -18,7 +18,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// volumesCmd is one call of `quorate volumes` or `quorate volumes delete`.
 type volumesCmd struct{ *app }
 
 func volumesCommand(a *app) *cobra.Command {
@@ -125,10 +124,10 @@ func (a volumesCmd) delete(ctx context.Context, names []string, how consent) err
 	}})
 }
 
-// completionPatience is how long a shell waits for a cluster.
+// completionPatience is how long shell completion waits for a cluster.
 const completionPatience = 3 * time.Second
 
-// complete offers the disks of the clusters that answer soon, except those that are named already.
+// complete offers the retained PVCs of reachable clusters, except those already on the command line.
 func (a volumesCmd) complete(cmd *cobra.Command, given []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var out []cobra.Completion
 	if a.configure(cmd) != nil {
@@ -145,7 +144,7 @@ func (a volumesCmd) complete(cmd *cobra.Command, given []string, start string) (
 				name = disk.Claim
 			}
 			named := slices.Contains(given, disk.Name()) || slices.Contains(given, disk.Claim)
-			valid := len(validation.IsDNS1123Subdomain(disk.Claim)) == 0 // a record may say anything
+			valid := len(validation.IsDNS1123Subdomain(disk.Claim)) == 0 // recorded names are untrusted
 			if valid && !named && strings.HasPrefix(name, start) {
 				out = append(out, cobra.CompletionWithDesc(name, "retained from "+regions.InLine(disk.Replica.String())))
 			}

@@ -14,10 +14,10 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// disksAPI is a cluster with a disk that is kept, and one that was left under its name.
+// disksAPI fakes a cluster with two retained PVCs: one renamed, and one with its original name.
 type disksAPI struct {
 	podAPI
-	denies atomic.Bool // rights on volumes
+	denies atomic.Bool
 }
 
 const keptClaim = "kept-data-shop-3-v5f0c21d7"

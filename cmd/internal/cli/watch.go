@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// watchCalm is how long changes are collected before the next look, since they come in bursts.
+	// watchCalm is how long to collect a burst of changes before refreshing.
 	watchCalm = 500 * time.Millisecond
-	// watchPatience is the longest time until the next look: changes of names cannot be watched.
+	// watchPatience is the longest time between refreshes, because DNS records cannot be watched.
 	watchPatience = 10 * time.Second
 )
 
-// watchStatus shows the status whenever something changes, until it is interrupted. That is its regular end.
+// watchStatus prints the status after every change, until it is interrupted. An interrupt is not an error.
 func (a statusCmd) watchStatus(ctx context.Context) error {
 	w, err := a.session.Open(ctx)
 	if err != nil {
@@ -27,7 +27,7 @@ func (a statusCmd) watchStatus(ctx context.Context) error {
 	session.SeeLeavers(w)
 	session.CountVoters(w)
 	session.MissCertificates(w)
-	w.Narration = io.Discard // it looks again and again, and has the screen to itself
+	w.Narration = io.Discard // progress messages would repeat and corrupt the live display
 	display := a.outScreen
 	if a.dumb() {
 		display = nil
@@ -59,7 +59,7 @@ func (a statusCmd) lookAndShow(ctx context.Context, w *session.Clusters, watchin
 	return watching.Show(status)
 }
 
-// settle waits for a change, and then until the burst of changes is over.
+// settle returns watchDebounce after the first change, and after watchPollInterval at the latest.
 func settle(ctx context.Context, changed <-chan struct{}) {
 	patience, calm := time.NewTimer(watchPatience), (<-chan time.Time)(nil)
 	defer patience.Stop()

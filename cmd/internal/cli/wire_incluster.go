@@ -12,19 +12,18 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// inClusterTimeout limits each request of the name server inside a cluster: other clusters may be cut off at any time, and it
-// should soon try again.
+// inClusterTimeout limits each API request of the in-cluster DNS server, so that it retries soon after a network partition.
 const inClusterTimeout = 5 * time.Second
 
-// insideListeners has what the name server inside a cluster listens on, and the credentials with which it reaches the other clusters.
+// insideListeners holds the in-cluster DNS server's listeners, and its credentials for the other clusters.
 type insideListeners struct {
-	address string       // of the name server
-	health  net.Listener // nil: no probes
+	address string       // of the DNS listener
+	health  net.Listener // nil if health endpoints are disabled
 	mounted *kube.Mounted
-	renewal *kube.Renewal // of the tokens in mounted
+	renewal *kube.Renewal // renews the tokens in credentials
 }
 
-// insider creates the name server inside a cluster, and binds its addresses.
+// insider creates the in-cluster DNS server and binds its addresses.
 func (a serveCmd) insider(ctx context.Context, t *regions.Topology, o inClusterOptions) (*nameservers.Insider, insideListeners, error) {
 	options := kube.Options{Version: Version, Logger: a.log, RequestTimeout: inClusterTimeout}
 	own, err := a.ownCluster(t, o.cluster, options)
@@ -52,7 +51,7 @@ func (a serveCmd) insider(ctx context.Context, t *regions.Topology, o inClusterO
 	return in, out, nil
 }
 
-// sources returns all clusters with the present way to reach each, except those without a known Service of any pool.
+// sources returns the clusters to watch, omitting those for which no headless Service is known.
 func (o inClusterOptions) sources(t *regions.Topology, ways map[string]nameservers.Way) (out []serve.Source) {
 	for _, c := range t.OrderedClusters() {
 		source := serve.Source{Cluster: c.Name, Namespace: c.Namespace, Connector: ways[c.Name], Services: map[string]string{}}
@@ -68,7 +67,7 @@ func (o inClusterOptions) sources(t *regions.Topology, ways map[string]nameserve
 	return out
 }
 
-// renewal renews the tokens of the mounted credentials in time.
+// renewal returns the task that renews the mounted tokens before they expire.
 func (a serveCmd) renewal(t *regions.Topology, own *kube.Cluster, self regions.Cluster, mounted *kube.Mounted) *kube.Renewal {
 	scope := kube.RenewalScope{Deployment: t.Metadata.Name, Namespace: self.Namespace, Namespaces: map[string]string{}, Now: a.now}
 	for _, c := range t.OrderedClusters() {
@@ -79,7 +78,7 @@ func (a serveCmd) renewal(t *regions.Topology, own *kube.Cluster, self regions.C
 	return kube.NewRenewal(own, mounted, scope)
 }
 
-// ways says how each cluster is reached; the others are reached with the mounted credentials.
+// ways returns a connector for each cluster. Remote clusters use the mounted credentials.
 func (o inClusterOptions) ways(t *regions.Topology, own *kube.Cluster, options kube.Options) (map[string]nameservers.Way, *kube.Mounted) {
 	var others []string
 	for _, c := range t.OrderedClusters() {
@@ -95,7 +94,7 @@ func (o inClusterOptions) ways(t *regions.Topology, own *kube.Cluster, options k
 	return ways, mounted
 }
 
-// ownCluster returns the cluster in which this process runs, with the pod's ServiceAccount. If a kubeconfig is named, it is used instead.
+// ownCluster connects to the cluster in which this process runs, with the pod's ServiceAccount or, if set, with --kubeconfig.
 func (a serveCmd) ownCluster(t *regions.Topology, name string, options kube.Options) (*kube.Cluster, error) {
 	kubeconfig := a.settings.GetString("kubeconfig")
 	if kubeconfig == "" {

@@ -20,13 +20,11 @@ import (
 )
 
 const (
-	// probeAttempts is how often a connection is opened; the fastest attempt counts.
+	// probeAttempts is the number of connection attempts. The fastest one is reported.
 	probeAttempts = 3
-	// probeAttempt is the time limit for one attempt.
-	probeAttempt = 3 * time.Second
+	probeAttempt  = 3 * time.Second
 )
 
-// probeCmd is one call of `quorate probe`.
 type probeCmd struct{ *app }
 
 // probeCommand returns the command that `preflight --probe-image` runs inside the clusters.
@@ -106,8 +104,8 @@ func (a probeCmd) reach(ctx context.Context, questions []string) error {
 	return nil
 }
 
-// speaksFor asks a name server over UDP for a name in a zone for which it must be authoritative. It does not matter whether the
-// name exists.
+// speaksFor queries a DNS server over UDP, and checks that its answer is authoritative. target is HOST:PORT/NAME; the name need not
+// exist.
 func speaksFor(ctx context.Context, target string) error {
 	server, name, _ := strings.Cut(target, "/")
 	ctx, cancel := context.WithTimeout(ctx, probeAttempt)

@@ -23,15 +23,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// standingOptions are the flags of a permanent name server: what it stores, and who may transfer its zone.
+// standingOptions holds the flags shared by the standalone and in-cluster DNS servers.
 type standingOptions struct {
 	state  string
-	allow  []string // prefixes, or addresses
-	keys   []string // files
+	allow  []string // CIDRs or IP addresses
+	keys   []string // TSIG keys
 	notify []string // address:port, or key@address:port
 	rate   int
 
-	addresses []string // published as addresses of the name server
+	addresses []string // published as the DNS server's own addresses
 }
 
 func (o *standingOptions) flags(flags *pflag.FlagSet) {
@@ -48,7 +48,7 @@ func (o *standingOptions) flags(flags *pflag.FlagSet) {
 		"limit (default 5000)")
 }
 
-// useless returns a flag that has no effect together with --manifests. It is empty if there is none.
+// useless returns a message for the first flag that has no effect with --manifests, or "".
 func (*standingOptions) useless(flags *pflag.FlagSet, manifests bool) string {
 	for _, name := range []string{"state", "transfer-to", "transfer-key", "notify", "queries-per-second", "address", "health"} {
 		if manifests && flags.Changed(name) {
@@ -58,7 +58,7 @@ func (*standingOptions) useless(flags *pflag.FlagSet, manifests bool) string {
 	return ""
 }
 
-// option returns what the flags ask of a server. All problems with them are reported.
+// option converts the flags to a server option, and reports all invalid values together.
 func (o *standingOptions) option(log *slog.Logger) (nameservers.ServeOption, error) {
 	var transfers serve.Transfers
 	var problems []error
@@ -101,7 +101,7 @@ func (o *standingOptions) option(log *slog.Logger) (nameservers.ServeOption, err
 	}, errors.Join(problems...)
 }
 
-// allowed returns the prefixes of --transfer-to.
+// allowed parses --transfer-to.
 func (o *standingOptions) allowed() (prefixes []netip.Prefix, problems []error) {
 	for _, text := range o.allow {
 		prefix, err := netip.ParsePrefix(text)
@@ -117,7 +117,7 @@ func (o *standingOptions) allowed() (prefixes []netip.Prefix, problems []error) 
 	return prefixes, problems
 }
 
-// ownAddresses returns the addresses of --address.
+// ownAddresses parses --address.
 func (o *standingOptions) ownAddresses() (addresses []netip.Addr, problems []error) {
 	for _, text := range o.addresses {
 		address, err := netip.ParseAddr(text)
@@ -130,7 +130,7 @@ func (o *standingOptions) ownAddresses() (addresses []netip.Addr, problems []err
 	return addresses, problems
 }
 
-// notified says why a secondary cannot be notified of changes.
+// notified checks the address and TSIG key of a secondary DNS server.
 func notified(target serve.NotifyTarget, keys []serve.Key) error {
 	if _, err := netip.ParseAddrPort(target.Address); err != nil {
 		return errors.New("expected address:port, such as 10.0.0.53:53, or KEY@address:port for TSIG-signed notifications")
@@ -146,7 +146,7 @@ func notified(target serve.NotifyTarget, keys []serve.Key) error {
 	return nil
 }
 
-// configure does the same as option for the name server inside a cluster, which only knows the built-in profiles.
+// configure applies the flags and the profile's ports to c. The in-cluster server knows only the built-in profiles.
 func (o *standingOptions) configure(t *regions.Topology, log *slog.Logger, c *serve.Config) error {
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil {
@@ -161,7 +161,7 @@ func (o *standingOptions) configure(t *regions.Topology, log *slog.Logger, c *se
 	return nil
 }
 
-// healthListener binds the address of the probes. It returns nil if there is no such address.
+// healthListener binds the address of the health endpoints. It returns nil if address is empty.
 func healthListener(ctx context.Context, address string) (net.Listener, error) {
 	if address == "" {
 		return nil, nil
@@ -173,7 +173,6 @@ func healthListener(ctx context.Context, address string) (net.Listener, error) {
 	return listener, nil
 }
 
-// listen binds the two addresses of a name server: one for the names, and one for the probes.
 func listen(ctx context.Context, server *serve.Server, zone, names, probes string) (address string, health net.Listener, err error) {
 	if health, err = healthListener(ctx, probes); err != nil {
 		return "", nil, err
@@ -188,8 +187,7 @@ func listen(ctx context.Context, server *serve.Server, zone, names, probes strin
 	return "", nil, failure.Advise(fmt.Errorf("cannot serve zone %s: %w", zone, err), next)
 }
 
-// anyKnown makes a permanent name server outside of the clusters ready as soon as it can answer anything: answering for some
-// clusters is better than for none.
+// anyKnown reports a standalone DNS server as ready once it has records for any cluster, because partial answers are better than none.
 func anyKnown(server *serve.Server) func() error {
 	return func() error {
 		if !server.Settled() {
@@ -204,7 +202,7 @@ func anyKnown(server *serve.Server) func() error {
 	}
 }
 
-// tellSilent says for each cluster that does not answer what the name server answers about it.
+// tellSilent lists the unreachable clusters, and how the DNS server answers queries for each.
 func tellSilent(to io.Writer, observed []planner.Observation, statuses []serve.SourceStatus) {
 	restored := map[string]time.Time{}
 	for _, s := range statuses {

@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// wishes are what the command line says about plans. Most flags directly set a field of the planner's input.
+// wishes holds the flags that affect planning. Most of them directly set a field of the planner's input.
 type wishes struct {
 	planner.Input
-	rebuilt  []string // clusters
-	loseDisk []string // replicas; more than one is refused
+	rebuilt  []string // cluster names
+	loseDisk []string // replicas; more than one is rejected
 }
 
-// given returns what a plan gets from them, except for the disk: see checkWishes.
+// given converts the flags to planner input, except for --discard-volume, which validatePlanOptions sets.
 func (w wishes) given() planner.Input {
 	in := w.Input
 	in.ForceManagers, in.Without = sorted(in.ForceManagers), sorted(in.Without)
@@ -34,7 +34,7 @@ func (w wishes) given() planner.Input {
 
 func sorted(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-// planFlags adds the flags that plan and apply have in common.
+// planFlags adds the flags shared by plan and apply.
 func planFlags(cmd *cobra.Command, a *app) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&a.wishes.ForceManagers, "force-manager", nil, "overwrite conflicting fields owned by the field manager `NAME` "+
@@ -59,38 +59,38 @@ func planFlags(cmd *cobra.Command, a *app) {
 	skipDataVolumeChecksFlag(cmd, a)
 }
 
-// skipDataVolumeChecksFlag adds the flag to every command whose plan may change a pod template.
+// skipDataVolumeChecksFlag is for commands whose plan may change a pod template.
 func skipDataVolumeChecksFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false,
 		"skip the checks that the data directory is unchanged and on a PVC. Replicas may then restart without their data")
 }
 
-// allowRemovalFlag adds the flag to every command whose plan may remove replicas or clusters.
+// allowRemovalFlag is for commands whose plan may remove replicas or clusters.
 func allowRemovalFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().StringArrayVar(&a.wishes.AllowRemoval, "allow-removal", nil, "override scale-in protection to remove `CLUSTER` or some "+
 		"of its replicas (repeatable)")
 }
 
-// gitOpsSuspendedFlag adds the flag to every command whose plan may recreate a StatefulSet.
+// gitOpsSuspendedFlag is for commands whose plan may recreate a StatefulSet.
 func gitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.wishes.GitOpsSuspended, "gitops-suspended", false, "confirm that Argo CD or Flux is suspended, so that "+
 		"StatefulSets can be recreated")
 }
 
-// rebuiltFlag adds the flag to every command that makes a plan to bring replicas back or to go on without them. No variable and
-// no settings file can set it: the person who looked at this cluster has to say so.
+// rebuiltFlag is for commands whose plan may restore replicas or proceed without them. No environment variable or settings file can set
+// the flag, because it confirms that the user has inspected this cluster.
 func rebuiltFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "confirm that `CLUSTER` was rebuilt, so its kubeconfig context now "+
 		"points to a new, empty cluster (repeatable)")
 }
 
-// expectNodesFlag adds the flag to every command that may restart replicas.
+// expectNodesFlag is for commands that may restart replicas.
 func expectNodesFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas even if their pods fit on no existing node; use "+
 		"this if an autoscaler adds nodes on demand")
 }
 
-// checkWishes refuses flags that contradict one another or make no sense, and passes the disk on to plans.
+// checkWishes rejects invalid or conflicting flags, and passes --discard-volume to the session.
 func (a *app) checkWishes(offline bool) error {
 	if offline && len(a.wishes.rebuilt) > 0 {
 		return failure.Invalid(errors.New("--rebuilt and --offline cannot be used together"))
@@ -106,7 +106,7 @@ func (a *app) checkWishes(offline bool) error {
 	return err
 }
 
-// disk returns the replica that may lose its disk. It is zero if none was named.
+// disk returns the replica named by --discard-volume, or the zero value.
 func (w wishes) disk(offline bool) (regions.ReplicaID, error) {
 	switch {
 	case len(w.loseDisk) == 0:

@@ -1,5 +1,5 @@
-// Package clusterdns is about the DNS that answers the pods of a cluster: it finds out what that is, and plans and
-// writes the entry that makes it ask the name servers of a deployment.
+// Package clusterdns detects a cluster's DNS service ([DetectService]), and plans and writes the stub domain entry that forwards a
+// deployment's DNS zone to its DNS servers ([PlanEdits]).
 package clusterdns
 
 import (
@@ -13,23 +13,22 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// looker is a cluster that shows what answers its pods.
 type looker interface {
 	ReadSystemConfigMap(ctx context.Context, name string) (kube.ConfigMap, error)
 	ReadOperatorConfigMap(ctx context.Context) (kube.ConfigMap, error)
 	DNSPlatform(ctx context.Context) (kube.DNSPlatform, error)
 }
 
-// configMaps are the ConfigMaps that an entry may be in, and everything else that decides which DNS the pods ask.
+// configMaps holds the ConfigMaps that can contain the entry, and the platform facts that determine the pods' resolver.
 type configMaps struct {
 	coredns, custom, kubeDNS kube.ConfigMap
-	cache                    kube.ConfigMap // of NodeLocal DNSCache
-	operator                 kube.ConfigMap // of OpenShift's DNS operator
+	cache                    kube.ConfigMap // NodeLocal DNSCache
+	operator                 kube.ConfigMap // OpenShift's DNS operator
 	platform                 kube.DNSPlatform
-	unseen                   error // why it is not known whether there is a cache
+	unseen                   error // set if reading the cache's ConfigMap is forbidden
 }
 
-// lookAt reads all of them. If configMap names one in kube-system, only that one counts.
+// lookAt reads a cluster's DNS configuration. If configMap names a ConfigMap in kube-system, it skips detection.
 func lookAt(ctx context.Context, cluster looker, configMap string) (configMaps, error) {
 	var out configMaps
 	var err error
@@ -66,7 +65,7 @@ func lookAt(ctx context.Context, cluster looker, configMap string) (configMaps, 
 	return out, err
 }
 
-// around returns what else answers the pods.
+// around returns the cache and platform features that affect the pods' DNS queries.
 func (c configMaps) around() stub.Surroundings {
 	return stub.Surroundings{
 		Cache: configOf(c.cache), GKE: c.platform.GKE, Autopilot: c.platform.Autopilot, LocalDNS: c.platform.LocalDNS,
@@ -74,14 +73,14 @@ func (c configMaps) around() stub.Surroundings {
 	}
 }
 
-// flavour returns what the cluster's DNS is, as it was named or as its ConfigMaps show.
+// flavour returns the flavour set in the options, or detects it from the cluster's configuration.
 func (w Wish) flavour(configs configMaps) (stub.Flavour, error) {
 	switch {
 	case w.ConfigMap != "" && !configs.coredns.Exists && w.Flavour != stub.KubeDNS:
 		return "", noConfigMap{configs.coredns}
 	case w.Flavour != "":
 		return w.Flavour, nil
-	case configs.platform.EKSAutoMode: // also with a CoreDNS add-on, which only serves the other nodes
+	case configs.platform.EKSAutoMode: // a CoreDNS add-on serves only the other nodes
 		return stub.Route53, nil
 	case configs.operator.Exists:
 		return stub.DNSOperator, nil
@@ -91,7 +90,7 @@ func (w Wish) flavour(configs configMaps) (stub.Flavour, error) {
 	return stub.Detect(configOf(configs.coredns), configs.coredns.Labels, configs.kubeDNS.Exists)
 }
 
-// Of returns what answers a cluster's pods; nil if that is not known and the replicas may not need it.
+// Of identifies a cluster's DNS service. It returns nil if the service is not recognised and no stub domain is required.
 func Of(ctx context.Context, cluster looker, t *regions.Topology) *preflight.ClusterDNS {
 	inside := t.NameServerInCluster()
 	needed := inside != nil && inside.PodDNS == "stubDomain"

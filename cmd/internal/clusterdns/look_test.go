@@ -13,9 +13,9 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// systemDNS is a cluster with these ConfigMaps, of which some may not be read.
+// systemDNS serves the given ConfigMaps and denies access to the forbidden one.
 type systemDNS struct {
-	texts    map[string]string // the Corefile, by ConfigMap
+	texts    map[string]string // by ConfigMap name
 	hidden   string
 	platform kube.DNSPlatform
 }
@@ -42,7 +42,6 @@ func (s systemDNS) WriteConfigMap(context.Context, kube.ConfigMap, map[string]st
 	return errors.New("nothing is written here")
 }
 
-// TestStubRecognises: the flavour of what answers the pods, and whether the cache before it has an entry of its own.
 func TestStubRecognises(t *testing.T) {
 	t.Parallel()
 	const coredns = ".:53 {\n    kubernetes cluster.local\n    forward . /etc/resolv.conf\n}\n"
@@ -100,7 +99,7 @@ func TestStubRecognises(t *testing.T) {
 	}
 }
 
-// TestClusterDNS: preflight says what answers the pods; if it was not recognised, that matters only if the replicas need it.
+// An unrecognised DNS service is reported only if the replicas depend on it.
 func TestClusterDNS(t *testing.T) {
 	t.Parallel()
 	const coredns = ".:53 {\n    forward . /etc/resolv.conf\n}\n"

@@ -12,22 +12,21 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// writer is a cluster whose own DNS can be looked at and configured.
 type writer interface {
 	DNSAddresses(ctx context.Context) ([]netip.Addr, error)
 	WriteConfigMap(ctx context.Context, m kube.ConfigMap, data, annotations map[string]string) error
 }
 
-// Part is the entry in the DNS of one cluster, and what it is written to.
+// Part is a planned change to one cluster's stub domain entry, with its target ConfigMap.
 type Part struct {
 	stub.Part
 	Config  kube.ConfigMap
 	cluster writer
-	cache   *Part // that of NodeLocal DNSCache, if it needs one of its own
+	cache   *Part // set if NodeLocal DNSCache needs its own entry
 }
 
-// Plan asks the clusters for the configuration of their DNS, and plans the edits. If a cluster does not answer, its part is
-// Silent. A cluster has two parts if NodeLocal DNSCache does not ask CoreDNS for all names.
+// Plan reads each cluster's DNS configuration and plans the edits. An unreachable cluster's edit has Silent set. A cluster gets a second
+// edit if NodeLocal DNSCache does not forward all names to CoreDNS.
 func Plan(ctx context.Context, clusters map[string]*kube.Cluster, wish Wish, entries map[string]stub.Entry) []*Part {
 	var parts, out []*Part
 	var group sync.WaitGroup
@@ -47,7 +46,7 @@ func Plan(ctx context.Context, clusters map[string]*kube.Cluster, wish Wish, ent
 	return out
 }
 
-// plan reads the cluster's configuration and plans the edit. Its error is why the cluster cannot be asked.
+// plan reads the cluster's configuration and plans the edit. It returns an error only if the cluster cannot be read.
 func (p *Part) plan(ctx context.Context, looker looker, wish Wish, entry stub.Entry) error {
 	configs, err := lookAt(ctx, looker, wish.ConfigMap)
 	if err != nil {
@@ -75,7 +74,7 @@ func (p *Part) plan(ctx context.Context, looker looker, wish Wish, entry stub.En
 		p.Config, in.Main = configs.kubeDNS, configOf(configs.kubeDNS)
 	case stub.DNSOperator:
 		p.Config, in.Main = configs.operator, configOf(configs.operator)
-	case stub.Corefile, stub.EKS, stub.CloudDNS, stub.Route53: // CoreDNS's own, or none
+	case stub.Corefile, stub.EKS, stub.CloudDNS, stub.Route53: // the CoreDNS ConfigMap, or none
 	}
 	if p.Edit, err = stub.Plan(in); err != nil {
 		p.refuse(err)
@@ -88,7 +87,7 @@ func (p *Part) plan(ctx context.Context, looker looker, wish Wish, entry stub.En
 	return nil
 }
 
-// planCache plans the entry of NodeLocal DNSCache. If kube-dns has the entry, the cache reads it there.
+// planCache plans the entry for NodeLocal DNSCache. With kube-dns none is needed, because the cache reads its ConfigMap.
 func (p *Part) planCache(in stub.Input, config kube.ConfigMap) {
 	if !in.Around.HasCache() || !slices.Contains([]stub.Flavour{stub.Corefile, stub.AKS, stub.EKS}, in.Flavour) {
 		return
@@ -104,14 +103,14 @@ func (p *Part) planCache(in stub.Input, config kube.ConfigMap) {
 	}
 }
 
-// noConfigMap is the error of a ConfigMap that was named and does not exist.
+// noConfigMap reports that the ConfigMap named by --config-map does not exist.
 type noConfigMap struct{ kube.ConfigMap }
 
 func (e noConfigMap) Error() string {
 	return fmt.Sprintf("%s not found: check the value of --config-map", e.ConfigMap)
 }
 
-// refuse notes that a configuration cannot be understood.
+// refuse refuses the edit because the configuration cannot be interpreted.
 func (p *Part) refuse(err error) {
 	p.Edit.State, p.Edit.Why, p.Edit.Refusal = stub.Unreadable, err.Error(), err
 }
@@ -120,7 +119,7 @@ func configOf(m kube.ConfigMap) stub.Config {
 	return stub.Config{Object: m.String(), Data: m.Data, Annotations: m.Annotations}
 }
 
-// Write makes the edit, on what was read.
+// Write applies the edit to the version of the ConfigMap that was read.
 func (p *Part) Write(ctx context.Context) error {
 	data, annotations := maps.Clone(p.Config.Data), maps.Clone(p.Config.Annotations)
 	if data == nil {

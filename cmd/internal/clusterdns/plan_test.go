@@ -16,8 +16,8 @@ func TestStubFlavour(t *testing.T) {
 		name    string
 		wish    Wish
 		configs configMaps
-		want    stub.Flavour // empty: it cannot be told
-		missing bool         // the ConfigMap that was named
+		want    stub.Flavour // empty if detection fails
+		missing bool         // the named ConfigMap does not exist
 	}{
 		{"detected from the ConfigMap", Wish{}, configMaps{coredns: corefile}, stub.Corefile, false},
 		{"set explicitly", Wish{Flavour: stub.EKS}, configMaps{coredns: corefile}, stub.EKS, false},

@@ -9,22 +9,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Wish is what the DNS of the clusters is to have.
+// Wish describes the desired stub domain configuration.
 type Wish struct {
-	Clusters  []string                    // whose DNS is meant, in rollout order
-	To        []netip.AddrPort            // servers of the zone; none: those that the topology names
-	Chain     bool                        // without such servers: each cluster's DNS answers for its own replicas
-	Servers   map[string][]netip.AddrPort // with Chain: at which the other clusters reach a cluster's DNS
-	Flavour   stub.Flavour                // empty: it is found out
-	ConfigMap string                      // empty: by its usual name
+	Clusters  []string                    // in rollout order
+	To        []netip.AddrPort            // the zone's DNS servers; defaults to those in the topology
+	Chain     bool                        // no DNS servers: each cluster's DNS resolves its own replicas
+	Servers   map[string][]netip.AddrPort // with Chain: each cluster's DNS address, as other clusters reach it
+	Flavour   stub.Flavour                // detected if empty
+	ConfigMap string                      // defaults to the flavour's usual name
 	Remove    bool
 	Force     bool
 }
 
-// Entry returns what the DNS of one cluster is to have. services are the governing Services of all pools (pool → Service),
-// slots the replicas behind the seed names.
+// Entry returns the stub domain entry for one cluster. services maps each pool to its governing Service, and seeds are the replicas that
+// the seed DNS names point to.
 func (w Wish) Entry(t *regions.Topology, services map[string]string, slots []regions.ReplicaID, cluster string) (stub.Entry, error) {
-	if w.Remove { // what it was for does not matter then
+	if w.Remove { // removal needs no forwarding targets
 		return stub.Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}, nil
 	}
 	if w.Chain {
@@ -40,7 +40,7 @@ func (w Wish) Entry(t *regions.Topology, services map[string]string, slots []reg
 	return stub.Delegation(t, servers)
 }
 
-// nameServersFor returns the name server inside the cluster or, if there is none, the servers that the topology names.
+// nameServersFor returns the in-cluster DNS server or, if there is none, the topology's authoritative DNS servers.
 func nameServersFor(t *regions.Topology, name string) ([]netip.AddrPort, error) {
 	texts := t.Spec.DNS.Authorities
 	if c, _ := t.ClusterByName(name); t.NameServerInCluster() != nil {

@@ -10,7 +10,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Each code has a place in the reference, in the order of its rank.
 func TestStatesAreInTheReference(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/states.md")
@@ -27,7 +26,6 @@ func TestStatesAreInTheReference(t *testing.T) {
 	}
 }
 
-// Each state has one word, which is in its row of the reference.
 func TestStateWords(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/states.md")
@@ -42,7 +40,7 @@ func TestStateWords(t *testing.T) {
 	}
 }
 
-// The time that is left is only told where it follows from what was seen.
+// There is an estimate only if the observed progress supports one.
 func TestTimeLeft(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(10_000, 0)

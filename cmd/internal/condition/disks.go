@@ -1,12 +1,12 @@
 package condition
 
-// Advice is something that is not well, and what helps, with its command.
+// Advice describes a problem and the next step that fixes it.
 type Advice struct{ What, Next string }
 
-// Volumes are volumes, or templates of them, that are not as the topology says.
+// Volumes reports PVCs or volume claim templates that differ from the topology.
 type Volumes struct {
 	Advice
-	// Waits: none is too small. That can stay so for long, and must not hide a disk that fills up.
+	// Waits is set if no volume is too small. Such a mismatch can persist, and must not hide high disk usage.
 	Waits bool
 }
 
@@ -25,7 +25,7 @@ func sayFilling(f Facts) (what, next string) {
 	return f.ready() + ", but " + f.Filling.What, f.Filling.Next
 }
 
-// leftVolumes reports whether a run that ended early has yet to bring volumes to what the topology says.
+// leftVolumes reports whether an incomplete run left volumes that differ from the topology.
 func (f Facts) leftVolumes() bool {
 	return f.Volumes != nil && f.Left != nil && !f.Left.Moves && (f.Left.Work == Resizing || f.Left.Work == Replacing)
 }

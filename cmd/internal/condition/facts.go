@@ -1,5 +1,5 @@
-// Package condition says in one sentence how a deployment is: what matters most at 3 a.m., and the command that helps. Of decides
-// by a table of states, in order of rank, and Say puts the one that was found into words. Both only know the facts that they get.
+// Package condition selects the most important state of a deployment and summarises it in one sentence, with a next step. Start with
+// [Classify], which checks [Facts] against a table of states in priority order, and [Describe], which formats the result. It does no I/O.
 package condition
 
 import (
@@ -8,109 +8,108 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Facts are what was seen of a deployment. A zero value says that there was nothing to see.
+// Facts is the observed state of a deployment. A field's zero value means that there is nothing to report.
 type Facts struct {
 	Now time.Time
-	// Wrong says that a context leads to another cluster than the one on record, so that the rest may be about something else.
+	// Wrong is set if a context points to a cluster other than the recorded one, so the other facts may be misleading.
 	Wrong string
 
-	Answering int      // clusters that were seen
-	Silent    []Silent // those that do not answer, without evacuated ones
-	Nothing   bool     // all clusters answered, and none has anything of the deployment
+	Answering int
+	Silent    []Silent // excludes evacuated clusters
+	Nothing   bool     // all clusters are reachable, and none has the deployment's objects
 	// NoWorkloads means that all clusters are reachable and none has a StatefulSet or pod of the deployment.
 	NoWorkloads bool
-	HasData     bool // the database was initialised
+	HasData     bool // the database has been bootstrapped
 
 	Promise, WhileUpdating regions.Failure
-	MayFail                regions.Exposure // now, with the replicas of silent clusters counted as down
-	// Certain is what may fail if the replicas of silent clusters run after all.
+	MayFail                regions.Exposure // counts replicas in unreachable clusters as down
+	// Certain is the fault tolerance if the replicas in unreachable clusters are still running.
 	Certain regions.Exposure
-	// Rule is the database's own replication, if that decides what may fail.
+	// Rule is the database's replication rule, if it determines the fault tolerance.
 	Rule string
 
-	Wanted, Ready int       // replicas that the topology asks for, without evacuated ones, and those of them that were seen ready
-	Down          []Down    // seen not to serve, without evacuated ones
-	Missing       []Missing // clusters with fewer replicas than the topology asks for
-	Outdated      int       // replicas that run an older template than their StatefulSet has
+	Wanted, Ready int       // replica counts, excluding evacuated replicas
+	Down          []Down    // excludes evacuated replicas
+	Missing       []Missing // clusters with fewer replicas than the topology specifies
+	Outdated      int       // replicas that run an outdated pod template
 
-	Replace []Replace // in the order of the topology
-	List    *List     // nil: all are as they should be
+	Replace []Replace // in topology order
+	List    *List     // nil if all member lists are correct
 
 	Evacuated []Evacuated
-	Run       *Run   // at work now
-	Left      *Run   // ended before it was done: the clusters show it
-	WayBack   bool   // `quorate rollback` puts back what ran before a run that failed
-	Paused    string // by whom and since when; empty: nobody paused runs
+	Run       *Run
+	Left      *Run   // stopped before it finished, according to the clusters
+	WayBack   bool   // `quorate rollback` can revert the failed run
+	Paused    string // who paused runs and when; empty if not paused
 
 	Corrupt *Advice // the database has raised a corruption alarm
-	NoSpace *Advice // the database takes no writes for lack of space
+	NoSpace *Advice // the database rejects writes because it is out of space
 	Filling *Advice // a disk or the database's quota is nearly full
 	Volumes *Volumes
 
-	Lost         string // what is about to go with its data
-	Ended        string // certificates that have ended, or that replicas do not get
-	Ending       string // certificates that end soon
-	Open         string // an upgrade that can still be taken back
-	Other        string // the first of all other things that are not well
+	Lost         string // data that is about to be deleted
+	Ended        string // certificates that have expired or are not mounted
+	Ending       string // certificates that expire soon
+	Open         string // an upgrade that can still be rolled back
+	Other        string // the first of any other problems
 	NotLookedAt  string
-	Restorations string // the commands that bring evacuated regions back now
+	Restorations string // commands that restore the evacuated regions
 }
 
-// Silent is a cluster that does not answer.
+// Silent is a cluster whose API server did not respond.
 type Silent struct {
 	Cluster, Context string
-	Replicas         int // that it should have
+	Replicas         int // desired count
 }
 
-// Down is a replica that does not serve.
+// Down is a replica that is not serving.
 type Down struct {
 	Replica string
-	Since   time.Time // zero: not known
+	Since   time.Time // zero if unknown
 	Why     string
-	Hangs   bool // it runs, but is not ready
-	// Look is the command that shows why, for people.
+	Hangs   bool
+	// Look is a command that the user can run to find the cause.
 	Look string
 }
 
-// Missing is a cluster that has fewer replicas than the topology asks for.
+// Missing is a cluster with fewer replicas than the topology specifies.
 type Missing struct {
 	Cluster      string
 	Have, Wanted int
 }
 
-// Evacuated is a region whose replicas are kept away.
+// Evacuated is a region whose replicas are deliberately stopped.
 type Evacuated struct {
 	Region string
 	Since  time.Time
-	Left   int // replicas that are still there
+	Left   int // replicas that still exist
 }
 
-// Run is a run that is at work, or that ended before it was done.
+// Run describes a run that is in progress or that stopped before it finished.
 type Run struct {
 	Work  Work
 	Who   string
-	Where string // what it is about: a region, a cluster or a replica; empty: all
+	Where string // a region, cluster or replica; empty for the whole deployment
 	Began time.Time
-	// Ended is when it ended, and How says in which way; of a dead one, when it was last heard of.
+	// Ended is when the run stopped or, if it was killed, when it was last seen. Outcome describes how it stopped.
 	Ended time.Time
 	How   string
-	// Done of Total replicas are as the run wants them, as was seen; Total is 0 where that cannot be seen.
+	// Done of Total replicas have reached the run's target state. Total is 0 if progress cannot be observed.
 	Done, Total int
-	// Ready are the times since which those are ready that it has done so far.
+	// Ready holds the time at which each finished replica became ready.
 	Ready []time.Time
-	// Moves: replicas are half in or half out. Now says which, and how far they are.
+	// Moves is set while replicas are joining or being decommissioned. MembershipProgress describes their progress.
 	Moves bool
 	Now   string
-	// Next is the command that goes on.
-	Next string
-	// OnlyLock is the ID of a run of which nothing but its lock is left: it may have died after its last change.
+	Next  string
+	// OnlyLock is set if only the run's lock remains: the run may have been killed after its last change.
 	OnlyLock string
 }
 
-// Work is what a run does.
+// Work is the kind of change that a run makes.
 type Work string
 
-// The kinds of work. Each is also the code of the state in which a run does it.
+// Each operation is also the [Code] of the state in which such a run is in progress.
 const (
 	Installing Work = "installing"
 	Updating   Work = "updating"
@@ -124,5 +123,5 @@ const (
 	Restoring  Work = "restoring"
 	Drilling   Work = "drilling"
 	Removing   Work = "removing"
-	Changing   Work = "changing" // anything else
+	Changing   Work = "changing" // any other change
 )

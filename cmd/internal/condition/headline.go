@@ -1,6 +1,6 @@
 package condition
 
-// The words that several states share.
+// Labels that several states share.
 const (
 	critical  = "Critical"
 	degraded  = "Degraded"
@@ -9,7 +9,7 @@ const (
 	scaling   = "Scaling"
 )
 
-// Word returns the one word with which a status opens. Unlike the code, it is meant for people and may change.
+// Word returns the word that starts a status summary. Unlike the code, it is meant for humans and may change.
 func Word(code Code, tone Tone) string {
 	if code == Certificates && tone == Bad {
 		return critical

@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// stalled is how many times longer than the others a replica may take before nobody knows how long the rest will.
+// stalled is the multiple of the average time per replica after which a run counts as stalled.
 const stalled = 3
 
-// left estimates how much longer a run takes, from how long its replicas took so far. It is false while fewer than two are done, and
-// if the next one takes much longer than those.
+// left extrapolates from the replicas that are done. It returns false if fewer than two are done or the run is stalled.
 func (r Run) left(now time.Time) (time.Duration, bool) {
 	if len(r.Ready) < 2 || r.Done >= r.Total {
 		return 0, false
@@ -23,7 +22,6 @@ func (r Run) left(now time.Time) (time.Duration, bool) {
 	return time.Duration(r.Total-r.Done)*each - min(since, each), true
 }
 
-// roughly says a time as precisely as an estimate can be.
 func roughly(d time.Duration) string {
 	switch minutes := int(d.Round(time.Minute) / time.Minute); {
 	case minutes < 1:
@@ -36,7 +34,7 @@ func roughly(d time.Duration) string {
 	return fmt.Sprintf("about %d hours", int(d.Round(time.Hour)/time.Hour))
 }
 
-// When says a moment as others do here, in UTC; without its day if that is today.
+// When formats a time in UTC, and omits the date if it is today.
 func When(at, now time.Time) string {
 	at, now = at.UTC(), now.UTC()
 	if at.Format(time.DateOnly) == now.Format(time.DateOnly) {

@@ -2,20 +2,20 @@ package condition
 
 import "fmt"
 
-// Replace is a replica that comes back only as a new member.
+// Replace is a replica that can recover only as a new member.
 type Replace struct {
 	Replica string
 	Why     string
-	Next    string // what helps, with its command
+	Next    string // the next step, with its command
 }
 
-// List is a list of members that is missing or open, although no run has a use for that.
+// List reports a member list that is missing, or that allows bootstrapping or joining although no run needs that.
 type List struct {
 	What    string // a sentence that names the cluster
-	Missing bool   // no replica starts without it
+	Missing bool   // replicas cannot start without the list
 }
 
-// replacing reports whether a replica can be replaced now: no other one is half in or half out, and the others have a quorum.
+// replacing reports whether a replica needs replacement, no membership change is incomplete, and quorum holds.
 func (f Facts) replacing() bool {
 	return len(f.Replace) > 0 && (f.Left == nil || !f.Left.Moves) && f.Certain.Available()
 }

@@ -2,10 +2,10 @@ package condition
 
 import "quorate.dev/quorate/regions"
 
-// Code is the state of a deployment for machines. Later versions may add codes, and no code changes its meaning.
+// Code is the machine-readable state of a deployment. New codes may be added, but existing codes never change their meaning.
 type Code string
 
-// The codes of states in which no run is at work; those of the others are kinds of Work.
+// The state codes. A run in progress uses its [Operation] as the code.
 const (
 	WrongCluster Code = "wrong-cluster"
 	Unknown      Code = "unknown"
@@ -32,41 +32,40 @@ const (
 	Well         Code = "well"
 )
 
-// Tone says how bad a state is.
+// Tone says how serious a state is.
 type Tone int
 
-// The tones.
+// The severities, in increasing order.
 const (
 	Good Tone = iota
 	Fair
 	Bad
 )
 
-// state is a row of the table of states.
 type state struct {
 	code Code
 	tone Tone
 	is   func(Facts) bool
-	// say says what was seen, and the command that helps, if there is one.
+	// say returns the summary and the next step, if there is one.
 	say func(Facts) (what, next string)
 }
 
-// states has what matters most first: nobody can use the database, or soon nobody will; then what it no longer survives, what is
-// going on, what was left half done, and last what can wait until the morning.
+// states lists the states, most important first: actual or imminent unavailability, reduced fault tolerance, runs in progress, incomplete
+// runs, and finally problems that are not urgent.
 func states() []state {
 	return []state{
 		{WrongCluster, Bad, func(f Facts) bool { return f.Wrong != "" }, sayWrong},
 		{Unknown, Bad, func(f Facts) bool { return f.Answering == 0 }, sayUnknown},
 		{NotInstalled, Fair, func(f Facts) bool { return f.Nothing && f.Run == nil }, sayNotInstalled},
 		{Code(Removing), Fair, func(f Facts) bool { return f.runs(Removing) }, sayRun},
-		{Corrupt, Bad, func(f Facts) bool { return f.Corrupt != nil }, sayCorrupt}, // no pod is ready, although there is a quorum
+		{Corrupt, Bad, func(f Facts) bool { return f.Corrupt != nil }, sayCorrupt}, // no pod is ready despite quorum
 		{NoQuorum, Bad, func(f Facts) bool { return f.HasData && !f.Certain.Available() && !f.runs(Installing) }, sayNoQuorum},
 		{DataGoes, Bad, func(f Facts) bool { return f.Lost != "" }, sayDataGoes},
 		{NoSpace, Bad, func(f Facts) bool { return f.NoSpace != nil }, sayNoSpace},
 		{Exposed, Bad, Facts.exposed, sayExposed},
 		{SilentOnes, Bad, func(f Facts) bool { return len(f.Silent) > 0 }, saySilent},
 		{Certificates, Bad, func(f Facts) bool { return f.Ended != "" }, func(f Facts) (string, string) { return f.Ended, "" }},
-		{"", Fair, func(f Facts) bool { return f.Run != nil }, sayRun}, // the code is what it does
+		{"", Fair, func(f Facts) bool { return f.Run != nil }, sayRun}, // the code is the run's operation
 		{ToReplace, Bad, Facts.replacing, sayReplace},
 		{Unfinished, Fair, func(f Facts) bool { return f.Left != nil }, sayLeft},
 		{MemberList, Bad, func(f Facts) bool { return f.List != nil }, sayList},
@@ -85,7 +84,7 @@ func states() []state {
 	}
 }
 
-// Codes lists all codes, as they rank.
+// Codes lists all codes, most important first.
 func Codes() []Code {
 	var out []Code
 	for _, s := range states() {
@@ -102,7 +101,7 @@ func Codes() []Code {
 	return out
 }
 
-// Of decides in which state a deployment is.
+// Of returns the deployment's most important state.
 func Of(f Facts) (Code, Tone) {
 	s := f.state()
 	if s.code == "" {
@@ -111,7 +110,7 @@ func Of(f Facts) (Code, Tone) {
 	return s.code, s.tone
 }
 
-// Say returns the state's word with a one-sentence summary, and the next step; next is empty if there is none.
+// Say returns a one-sentence summary that starts with the status label, and the next step, which may be empty.
 func Say(f Facts) (summary, next string) {
 	what, next := f.state().say(f)
 	if next != "" {
@@ -129,7 +128,7 @@ func (f Facts) state() state {
 	return state{}
 }
 
-// runs reports whether a run is at work that does one of these.
+// runs reports whether a run with one of these operations is in progress.
 func (f Facts) runs(work ...Work) bool {
 	for _, w := range work {
 		if f.Run != nil && f.Run.Work == w {
@@ -139,15 +138,15 @@ func (f Facts) runs(work ...Work) bool {
 	return false
 }
 
-// exposed reports whether less is survived than is promised now. What a run takes down for a while is no surprise, as long as the
-// promise for that time holds, and an evacuated region is away on purpose.
+// exposed reports whether the fault tolerance is below the current survival goal. During a run the whileUpdating goal applies, and an
+// evacuated region alone is not a violation.
 func (f Facts) exposed() bool {
 	promise := f.Promise
 	switch {
 	case !f.HasData, f.runs(Installing):
 		return false
 	case f.runs(Evacuating, Restoring, Drilling, Replacing), f.Run != nil && len(f.Evacuated) > 0:
-		return false // the quorum is looked at before
+		return false // a higher-priority state checks quorum
 	case f.Run != nil:
 		promise = f.WhileUpdating
 	case len(f.Evacuated) > 0 && len(f.Down)+len(f.Missing) == 0:

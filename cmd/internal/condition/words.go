@@ -17,7 +17,6 @@ func sayUnknown(f Facts) (what, next string) {
 	return "all clusters are unreachable", reach(f)
 }
 
-// reach is how to find out why a cluster does not answer.
 func reach(f Facts) string {
 	return "check the API server with `kubectl --context " + f.Silent[0].Context + " get --raw /readyz`"
 }
@@ -44,7 +43,7 @@ func sayExposed(f Facts) (what, next string) {
 		promise = f.WhileUpdating
 	}
 	text := fmt.Sprintf("the database no longer tolerates the loss of a %s: %s", promise, f.reasons())
-	if len(f.Down)+len(f.Replace)+len(f.Evacuated) == 0 { // nothing has failed, so perhaps it never could
+	if len(f.Down)+len(f.Replace)+len(f.Evacuated) == 0 { // nothing has failed, so the goal may never have been met
 		text = fmt.Sprintf("the database does not tolerate the loss of a %s: %s", promise, f.reasons())
 	}
 	if f.Run != nil {
@@ -125,7 +124,7 @@ func sayWell(f Facts) (what, next string) {
 
 func (f Facts) ready() string { return fmt.Sprintf("%d/%d replicas ready", f.Ready, f.Wanted) }
 
-// tolerance is a predicate for the database: the largest failure that it tolerates now.
+// tolerance returns a verb phrase for the largest failure that the database tolerates.
 func tolerance(e regions.Exposure) string {
 	if strongest := e.Strongest(); strongest != regions.FailureNone {
 		return "tolerates the loss of one " + string(strongest)
@@ -135,7 +134,7 @@ func tolerance(e regions.Exposure) string {
 
 func (f Facts) restore() string { return "restore the evacuated replicas with " + f.Restorations }
 
-// reasons says why less is survived than could be.
+// reasons explains why the fault tolerance is reduced.
 func (f Facts) reasons() string {
 	var out []string
 	for _, e := range f.Evacuated {
@@ -162,10 +161,9 @@ func (f Facts) reasons() string {
 	return text
 }
 
-// shownDown is how many replicas are named.
 const shownDown = 2
 
-// down names the replicas that are down, and says since when and why as far as that is known.
+// down names the replicas that are down, with the time and reason if they are known.
 func (f Facts) down() string {
 	var names []string
 	first := time.Time{}
@@ -199,11 +197,11 @@ func (f Facts) missing() string {
 	return strings.Join(out, ", ")
 }
 
-// remedy is what helps replicas that are down.
+// remedy returns the next step for replicas that are down.
 func (f Facts) remedy() string {
 	switch {
 	case f.Run != nil:
-		return "" // it waits until it may go on
+		return "" // the run waits until it can continue
 	case f.Restorations != "":
 		return f.restore()
 	case f.List != nil && f.List.Missing:
@@ -227,8 +225,8 @@ func (f Facts) remedy() string {
 	return "run `quorate plan` to see the proposed repair"
 }
 
-// look returns the command that shows why replicas are down, if no run can do anything about it: they are there, and as they are wanted.
-// One that does not run may be the reason why others are not ready.
+// look returns a command that shows why replicas are down, unless some are missing or outdated, which a run can fix. It prefers a replica
+// that is not running, because that may be why the others are not ready.
 func (f Facts) look() string {
 	if len(f.Missing)+f.Outdated > 0 || len(f.Down) == 0 {
 		return ""

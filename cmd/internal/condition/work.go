@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// workNouns names each kind of work. {about} stands for what it is about.
+// workNouns names each operation. {about} is a placeholder for its target.
 func workNouns() map[Work]string {
 	return map[Work]string{
 		Installing: "installation",
@@ -27,7 +27,6 @@ func workNouns() map[Work]string {
 	}
 }
 
-// title names the run.
 func (r Run) title() string {
 	about := ""
 	switch {
@@ -40,7 +39,7 @@ func (r Run) title() string {
 	return strings.Replace(cmp.Or(workNouns()[r.Work], workNouns()[Changing]), "{about}", about, 1)
 }
 
-// far says how many replicas are done; empty where that cannot be seen.
+// far returns the number of finished replicas after prefix, or "" if progress cannot be observed.
 func (r Run) far(before string) string {
 	if r.Total == 0 {
 		return ""
@@ -79,7 +78,7 @@ func sayLeft(f Facts) (what, next string) {
 	if text += r.far("; "); len(f.Down) > 0 {
 		text += "; " + f.down()
 	}
-	if f.leftVolumes() { // a rollback would leave them as they are
+	if f.leftVolumes() { // a rollback would not change the volumes
 		return text + "; " + f.Volumes.What, f.Volumes.Next
 	}
 	if f.WayBack {
@@ -91,7 +90,6 @@ func sayLeft(f Facts) (what, next string) {
 	return text, r.next()
 }
 
-// next is the command that goes on with a run.
 func (r *Run) next() string {
 	if r == nil || r.Next == "" {
 		return "run `quorate apply` to resume"

@@ -17,17 +17,17 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-// asker makes a question of an address.
 type asker func(address string, u *url.URL) (drill.Question, error)
 
-// askers returns the ways to ask from this machine, by the scheme of an address.
 func askers() map[string]asker {
 	return map[string]asker{"http": webQuestion, "https": webQuestion, "tcp": connectionQuestion, "dns": nameQuestion}
 }
 
-// AddressProbe asks an address from this machine: http:// and https:// for an answer below 400, tcp://host:port for a
-// connection, dns://server/name for an address, exec:command for exit code 0. The command does not get the variables
-// that are named as secrets.
+// AddressProbe returns a probe that runs on this machine. The address determines what counts as success:
+//   - http:// or https://: a status below 400
+//   - tcp://host:port: an accepted connection
+//   - dns://server/name: at least one address
+//   - exec:command: exit code 0; secretEnvVars are removed from the command's environment
 func AddressProbe(address string, aim time.Duration, secrets ...string) (Probe, error) {
 	p := Probe{Name: address, Interval: addressInterval(aim), Timeout: drillTimeout}
 	if command, runs := strings.CutPrefix(address, "exec:"); runs {
@@ -58,7 +58,7 @@ func webQuestion(address string, u *url.URL) (drill.Question, error) {
 	return func(ctx context.Context, _ int) error { return askHTTP(ctx, address) }, nil
 }
 
-// askHTTP opens a connection of its own: a kept one would hide that nobody gets a new one.
+// askHTTP opens a new connection each time, because a reused one would hide that new connections fail.
 func askHTTP(ctx context.Context, address string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -67,7 +67,7 @@ func askHTTP(ctx context.Context, address string) error {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}}
 	answer, err := client.Do(request)
 	if err != nil {
-		if failed, ok := errors.AsType[*url.Error](err); ok { // its text has the address, and whatever is secret in it
+		if failed, ok := errors.AsType[*url.Error](err); ok { // its message includes the URL, which may contain secrets
 			err = failed.Err
 		}
 		return err
@@ -92,7 +92,7 @@ func connectionQuestion(address string, u *url.URL) (drill.Question, error) {
 	}, nil
 }
 
-// nameQuestion asks a name server; if none is named, the one that this machine asks.
+// nameQuestion queries the server in the URL or, if there is none, the system resolver.
 func nameQuestion(address string, u *url.URL) (drill.Question, error) {
 	name := strings.Trim(u.Path, "/")
 	if name == "" {
@@ -117,7 +117,7 @@ func nameQuestion(address string, u *url.URL) (drill.Question, error) {
 	}, nil
 }
 
-// commandQuestion runs a command, without a shell.
+// commandQuestion runs a command without a shell.
 func commandQuestion(command string, secrets []string) (drill.Question, error) {
 	argv := strings.Fields(command)
 	if len(argv) == 0 {

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/programs"
 )
 
-// Each address is asked in its own way, and one that nobody could ask is refused beforehand.
+// Each scheme has its own probe, and an invalid address is rejected up front.
 func TestAddressProbe(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -48,8 +48,6 @@ func TestAddressProbe(t *testing.T) {
 	assert.Equal(t, secret.Name, "https://user:xxxxx@shop.example.com/")
 }
 
-// A command that gives no answer in time is ended together with everything that it has started. One line of what it says is
-// kept, however long that is.
 func TestCommandProbe(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

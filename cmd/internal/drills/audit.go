@@ -13,26 +13,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// audit writes numbers into the database while a drill lasts, and finds out at its end which of the acknowledged ones are gone.
+// audit writes numbers to the database during a drill, and afterwards checks which acknowledged writes were lost.
 type audit struct {
 	Database
-	replica regions.ReplicaID // that is asked, in a region that stays
+	replica regions.ReplicaID // in a region that the drill does not affect
 
 	mu    sync.Mutex
 	acked map[int]bool
 }
 
-// auditInterval is how often it writes: each command in a replica takes processor time there.
+// auditInterval limits the write rate, because each exec uses CPU in the replica.
 const auditInterval = time.Second
 
-// auditPatience is how long the database may take at the end until it can be read.
+// auditPatience is how long to wait for the database to become readable after the drill.
 const auditPatience = time.Minute
 
-// Audits tells whether the profile knows how to write for a drill.
+// Audits reports whether the profile has commands for test writes.
 func (d Database) Audits() bool { return d.Profile.Hooks.Audit != nil }
 
-// Audit writes through a replica as soon as the drill has the lock, since another drill may write the same numbers before.
-// When ctx ends, it finds out what is left of them.
+// Audit writes through a replica until ctx is done, and then counts the lost writes. It waits for the drill's lock first, because another
+// drill may be writing the same numbers.
 func (d Database) Audit(ctx context.Context, replica regions.ReplicaID, locked <-chan struct{}) *drill.Writes {
 	a := &audit{Database: d, replica: replica, acked: map[int]bool{}}
 	select {
@@ -50,7 +50,7 @@ func (d Database) Audit(ctx context.Context, replica regions.ReplicaID, locked <
 	return a.judge(ctx)
 }
 
-// prepare also removes what a killed drill has left: the same numbers would hide the lost ones.
+// prepare also deletes the data of a killed drill, whose numbers would hide lost writes.
 func (a *audit) prepare(ctx context.Context) error {
 	hooks := a.Profile.Hooks.Audit
 	_, err := a.exec(ctx, hooks.Remove, "")
@@ -70,7 +70,7 @@ func (a *audit) write(ctx context.Context, n int) error {
 	return nil
 }
 
-// judge reads everything back, and removes it.
+// judge reads the numbers back and then deletes them.
 func (a *audit) judge(ctx context.Context) *drill.Writes {
 	out := &drill.Writes{Acknowledged: len(a.acked)}
 	there, err := a.read(ctx)
@@ -87,7 +87,6 @@ func (a *audit) judge(ctx context.Context) *drill.Writes {
 	return out
 }
 
-// read asks again until the database answers.
 func (a *audit) read(ctx context.Context) (map[int]bool, error) {
 	hooks := a.Profile.Hooks.Audit
 	for {

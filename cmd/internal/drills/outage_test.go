@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-// realOutage is an outage of a server on this machine. Each end lies between two moments.
+// realOutage is an outage of a local server. Its start and its end each lie between two timestamps.
 type realOutage struct {
 	lasts        time.Duration
 	began, ended [2]time.Time
@@ -48,14 +48,13 @@ func (r *realOutage) happens(ctx context.Context) error {
 	return nil
 }
 
-// between returns the moments before and after something that takes no time.
 func between(do func()) [2]time.Time {
 	before := time.Now()
 	do()
 	return [2]time.Time{before, time.Now()}
 }
 
-// Ten real outages, by a real clock: the stated bounds contain the truth, however slow this machine is.
+// This test uses the real clock: the reported bounds must contain the actual outage however slow the machine is.
 func TestRealOutages(t *testing.T) {
 	t.Parallel()
 	happened := make([]realOutage, 10)

@@ -1,5 +1,5 @@
-// Package drills asks a database, and whatever else is named, for as long as a drill lasts. A drill is there to show how
-// long there was no answer, and which writes are gone.
+// Package drillprobe probes the database and other targets during a drill, to measure downtime and detect lost writes. Start with
+// [Database.DefaultProbes], [NewAddressProbe] and [Database.AuditWrites].
 package drills
 
 import (
@@ -20,15 +20,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Database is the database that is asked while a drill lasts, with everything that has to be known about it.
+// Database is the database that a drill probes.
 type Database struct {
 	Topology *regions.Topology
 	Profile  kustomize.Profile
 	// Exec runs a command in a replica.
 	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
-	Secrets   []string // the environment variables that programs of others do not get
+	Secrets   []string // removed from the environment of external commands
 	Narration io.Writer
-	// HostNow finds out under which name the database knows a replica; nil: that of the topology.
+	// HostNow returns the host name by which the database knows a replica. If it is nil, the topology's name is used.
 	HostNow func(context.Context, regions.ReplicaID) string
 }
 
@@ -39,23 +39,21 @@ func (d Database) host(ctx context.Context, id regions.ReplicaID) string {
 	return d.HostNow(ctx, id)
 }
 
-// Probe is one question of a drill, and who asks it.
+// Probe is a check that a drill repeats at a fixed interval. From is the region that runs it, or empty for this machine.
 type Probe struct {
 	Name, From        string
 	Interval, Timeout time.Duration
 	Ask               drill.Question
 }
 
-// ShortestAim is the shortest time to recover that a drill can tell from a longer one.
+// ShortestAim is the shortest recovery time that a drill can measure reliably.
 const ShortestAim = 2 * time.Second
 
-// drillTimeout is how long an answer may take.
 const drillTimeout = 5 * time.Second
 
-// notInImage is the exit code of a command that the image does not have.
 const notInImage = 127
 
-// replicaInterval is how often a replica is asked: a command in it takes up to a second of processor time, a connection next to none.
+// replicaInterval is longer than addressProbeInterval, because an exec can use a second of CPU time in the replica.
 func replicaInterval(aim time.Duration) time.Duration {
 	return min(max(aim/5, 500*time.Millisecond), 2*time.Second)
 }
@@ -64,8 +62,8 @@ func addressInterval(aim time.Duration) time.Duration {
 	return min(max(aim/10, 200*time.Millisecond), 500*time.Millisecond)
 }
 
-// Probes returns questions to the database itself. They are asked in a replica of every region that keeps one, and more
-// often for a shorter time to recover. There are none if the profile knows no question.
+// Probes returns a database probe for each region with a surviving replica, or nil if the profile defines no probe. A shorter recovery
+// time objective increases the probe rate.
 func (d Database) Probes(lost []regions.ReplicaID, aim time.Duration) []Probe {
 	hook := d.Profile.Hooks.Serves
 	if hook == nil {
@@ -76,11 +74,10 @@ func (d Database) Probes(lost []regions.ReplicaID, aim time.Duration) []Probe {
 	})
 }
 
-// commandInside begins an address that is a command for replicas.
 const commandInside = "pod:"
 
-// ProbesOf returns the questions to an address: pod:command is run in a replica of every region that stays, and any other
-// address is asked from this machine.
+// ProbesOf returns the probes for an address. pod:command runs in each region with a surviving replica; any other address is probed from
+// this machine.
 func (d Database) ProbesOf(lost []regions.ReplicaID, address string, aim time.Duration) ([]Probe, error) {
 	command, inside := strings.CutPrefix(address, commandInside)
 	if !inside {
@@ -94,7 +91,7 @@ func (d Database) ProbesOf(lost []regions.ReplicaID, address string, aim time.Du
 	return d.probesInside(lost, aim, address, func(context.Context, regions.ReplicaID) []string { return argv }), nil
 }
 
-// probesInside returns questions that run a command in a replica of every region that keeps one.
+// probesInside returns probes that run a command in one surviving replica of each region.
 func (d Database) probesInside(
 	lost []regions.ReplicaID, aim time.Duration, name string, argv func(context.Context, regions.ReplicaID) []string,
 ) []Probe {
@@ -113,7 +110,7 @@ func (d Database) probesInside(
 	return out
 }
 
-// serves tells an answer of the database from a cluster that lets nobody ask, and from an image without the command.
+// serves distinguishes a database failure from a probe that could not run, because exec failed or the image lacks the command.
 func (d Database) serves(ctx context.Context, id regions.ReplicaID, argv []string) error {
 	result, err := d.Exec(ctx, id, argv)
 	switch {
@@ -129,7 +126,6 @@ func (d Database) serves(ctx context.Context, id regions.ReplicaID, argv []strin
 	return nil
 }
 
-// said returns why a command in a replica failed.
 func said(result rollout.ExecResult) string {
 	return cmp.Or(programs.LastLine(strings.TrimSpace(result.Stderr+result.Stdout)), fmt.Sprintf("exit code %d", result.ExitCode))
 }

@@ -37,7 +37,7 @@ spec: {policyName: tolerate-spot}
 
 // All nodes of one cluster have a taint that pods tolerate only through a MutatingAdmissionPolicy.
 func TestTolerationsAddedAtAdmission(t *testing.T) {
-	h := sandbox(t, "stopped") // other sandboxes need their nodes untainted
+	h := sandbox(t, "stopped") // tests in the other sandboxes need untainted nodes
 	t.Parallel()
 	h.reserve(t)
 	h.kubectl(t, tolerationPolicy, "--context", "usw1", "apply", "-f", "-")

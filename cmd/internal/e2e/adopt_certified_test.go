@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// certifiedManifest makes of the manifests without certificates those with them, as the vendor has them too.
+// certifiedManifest converts the insecure manifests into the vendor's secure variant.
 var certifiedManifest = strings.NewReplacer(
 	"--insecure", "--certs-dir /certs",
 	`path: "/health?ready=1", port: http`, `path: "/health?ready=1", port: http, scheme: HTTPS`,
@@ -26,11 +26,10 @@ var certifiedManifest = strings.NewReplacer(
 	"      volumes:\n", "      volumes:\n      - {name: certs, secret: {secretName: cockroachdb.node, defaultMode: 256}}\n",
 )
 
-// strayCA issued the certificates of a database that others installed.
+// strayCA returns the CA of databases that quorate did not install.
 var strayCA = sync.OnceValues(func() (*certificates.CA, error) { return certificates.NewCA("others", time.Now(), rand.Reader) })
 
-// keepsCertificates stores in one cluster what the vendor's script creates for it: the certificates of its nodes, by
-// the names that they have in all clusters, and that of user root.
+// keepsCertificates creates the Secret that the vendor's script creates in a cluster.
 func (a *adopted) keepsCertificates(cluster string) {
 	a.t.Helper()
 	secret := a.certificates(cluster)
@@ -40,7 +39,7 @@ func (a *adopted) keepsCertificates(cluster string) {
 	}
 }
 
-// certificates are those of one cluster, with their keys; that of the nodes is for more names too.
+// certificates returns a Secret with the node and root key pairs for a cluster. The node certificate also covers extraNames.
 func (a *adopted) certificates(cluster string, more ...string) *corev1.Secret {
 	a.t.Helper()
 	ca, err := strayCA()
@@ -69,8 +68,8 @@ func (a *adopted) certificates(cluster string, more ...string) *corev1.Secret {
 	return secret
 }
 
-// movesToItsProfile: once its container has a certificate for quorate's commands, a database that was adopted as any
-// other gets its own profile, and no replica restarts.
+// movesToItsProfile restores the root client certificate and adopts the database again. That must replace the generic profile without
+// restarting a replica.
 func (a *adopted) movesToItsProfile() {
 	a.t.Helper()
 	for _, cluster := range clusterNames {
@@ -94,7 +93,8 @@ func (a *adopted) movesToItsProfile() {
 	}
 }
 
-// tellsOfCertificates: the replicas keep theirs, which do not hold for the names that they have in quorate's zone. That is said of each.
+// tellsOfCertificates checks that `certs check` reports every replica, because the existing certificates do not cover the names in
+// quorate's DNS zone.
 func (a *adopted) tellsOfCertificates() {
 	a.t.Helper()
 	var doc view.Certificates

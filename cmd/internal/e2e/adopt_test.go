@@ -19,16 +19,17 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
-// stray is a database that others made, and that quorate takes over.
+// stray describes a database that was installed without quorate.
 type stray struct {
 	name, pool string
-	manifests  string   // below the module's manifests, or a file of testdata/adopt
-	manager    string   // of the fields: kubectl's own by client-side apply, or a server-side one
-	profile    string   // that is to be recognised
-	flags      []string // of adopt
-	image      string   // with the tag that it runs
-	after      string   // the tag of the upgrade
-	// certified replicas have certificates as the vendor's scripts issue them; rootless ones have none of user root, as with Helm.
+	manifests  string // a file in testdata/adopt; empty: the manifests of k8s.io/kubernetes
+	manager    string // kubectl's client-side manager, or a server-side one
+	profile    string // the profile that adopt must detect
+	flags      []string
+	image      string // including the initial tag
+	after      string
+	// With hasTLS, the replicas have certificates like those of the vendor's scripts. With lacksRootCert, they have no client certificate
+	// for root, as with Helm.
 	certified, rootless bool
 }
 
@@ -67,8 +68,7 @@ var strays = []stray{
 	},
 }
 
-// TestAdopt: databases that others made are taken over without a restart, have nothing left to do then, and are
-// updated one replica at a time.
+// Adoption restarts no pod and leaves an empty plan. A later update proceeds one replica at a time.
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	module := kubernetesModule(t)
@@ -97,12 +97,12 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// adopted is a stray under quorate's care.
+// adopted is an existing installation that quorate adopts during the test.
 type adopted struct {
 	*bank
 	stray
 	namespaces map[string]string // by cluster
-	adoption   []string          // the command that took it over
+	adoption   []string
 }
 
 func newAdopted(t *testing.T, h *sandboxHandle, s stray) *adopted {
@@ -115,7 +115,7 @@ func newAdopted(t *testing.T, h *sandboxHandle, s stray) *adopted {
 	}}
 	for _, cluster := range clusterNames {
 		a.namespaces[cluster] = "stray-" + s.name
-		if s.manifests != "" { // a namespace for each region, as the scripts have it: else the nodes would share their names
+		if s.manifests != "" { // one namespace per region, as in the vendor's scripts, so that node names are unique
 			a.namespaces[cluster] += "-" + cluster
 		}
 		a.settings.Replicas[cluster] = 1
@@ -123,7 +123,7 @@ func newAdopted(t *testing.T, h *sandboxHandle, s stray) *adopted {
 	return a
 }
 
-// made puts the database up as others do, and waits until it serves.
+// made installs the database without quorate and waits until it is ready.
 func (a *adopted) made(module string) {
 	a.t.Helper()
 	for _, cluster := range clusterNames {
@@ -157,7 +157,6 @@ func (a *adopted) made(module string) {
 	a.await("ready", func(pod corev1.Pod) bool { return !unsettled(pod) })
 }
 
-// manifest is what is applied in one cluster.
 func (a *adopted) manifest(module, cluster string) string {
 	a.t.Helper()
 	files := []string{filepath.Join("testdata", "adopt", a.manifests)}
@@ -196,7 +195,6 @@ func (a *adopted) kubectl(cluster, stdin string, args ...string) string {
 	return a.sandbox.kubectl(a.t, stdin, append([]string{"--context", cluster, "-n", a.namespaces[cluster]}, args...)...)
 }
 
-// pods are those of the StatefulSet, by cluster.
 func (a *adopted) pods(ctx context.Context) (map[string]corev1.Pod, error) {
 	out := map[string]corev1.Pod{}
 	for _, cluster := range clusterNames {
@@ -239,7 +237,7 @@ func (a *adopted) uids() map[string]string {
 	return out
 }
 
-// adopts: shown first, then run; then there is nothing to do, by the same command too, and the record says which database it is.
+// adopts previews the adoption, runs it and repeats it. It then checks the profile, the state ConfigMaps and field ownership.
 func (a *adopted) adopts() {
 	a.t.Helper()
 	args := append([]string{
@@ -252,7 +250,7 @@ func (a *adopted) adopts() {
 		}[cluster],
 			"--namespace", cluster+"="+a.namespaces[cluster])
 	}
-	shown := a.expect(0, args...) // no terminal: nothing is approved
+	shown := a.expect(0, args...) // without a terminal, nothing is approved
 	if len(a.journals()) > 0 || !strings.Contains(shown.stdout, a.manager) {
 		a.t.Errorf("adopt started a run, or does not show the fields it adopts from %s:\n%s%s", a.manager, shown.stdout, shown.stderr)
 	}
@@ -288,7 +286,7 @@ func (a *adopted) adopts() {
 	}
 }
 
-// updates: the image is changed in the topology, and one replica after the other moves.
+// updates changes the image in the topology and checks that the replicas are updated one at a time.
 func (a *adopted) updates() {
 	a.t.Helper()
 	before := len(a.journals())

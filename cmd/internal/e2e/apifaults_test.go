@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// apiFaults are what API servers, and the way to them, do to requests.
 func apiFaults() map[string]apiFault {
 	return map[string]apiFault{
 		"conflict":           answers(http.StatusConflict, "Conflict"),
@@ -28,8 +27,8 @@ func apiFaults() map[string]apiFault {
 	}
 }
 
-// An upgrade under a fault of the API servers that comes once for each kind of request. Whatever a run says of it, the
-// same command ends the upgrade in the end, and never was more than one replica down.
+// Each kind of API request fails once during an upgrade. Re-running the same command eventually completes it, and at most one replica is
+// down at any time.
 func TestFaultsOfAPIServers(t *testing.T) {
 	t.Parallel()
 	for _, name := range slices.Sorted(maps.Keys(apiFaults())) {
@@ -59,7 +58,7 @@ func TestFaultsOfAPIServers(t *testing.T) {
 	}
 }
 
-// persists repeats an apply until it ends well: each time other requests have the fault.
+// persists re-runs apply until it succeeds. The fault hits different requests in each attempt.
 func (b *bank) persists() {
 	b.t.Helper()
 	const most = 60
@@ -68,7 +67,7 @@ func (b *bank) persists() {
 		switch r.code {
 		case 0:
 			return
-		case 1, 11, 12, 17: // as it is told; the next attempt continues
+		case 1, 11, 12, 17: // expected failures; the next attempt resumes
 		default:
 			b.t.Fatalf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
 		}

@@ -21,7 +21,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// apiProxy stands before the API servers of a sandbox. Each kind of request gets the fault once; all others pass.
+// apiProxy proxies the API servers of a sandbox. It injects its fault once for each kind of request, and forwards all other requests.
 type apiProxy struct {
 	t          *testing.T
 	kubeconfig string
@@ -30,10 +30,10 @@ type apiProxy struct {
 	mu    sync.Mutex
 	fault apiFault // nil: none
 	had   map[string]bool
-	never func(cluster string, r *http.Request) bool // requests that are refused each time; nil: none
+	never func(cluster string, r *http.Request) bool // selects requests that always get a 403; may be nil
 }
 
-// apiFault answers a request in the place of its API server, which is still behind next.
+// apiFault handles a request in place of the API server. It can still forward the request through p.servers.
 type apiFault func(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request)
 
 func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
@@ -49,7 +49,7 @@ func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
 		if err != nil {
 			t.Fatal(err)
 		}
-		config.NextProtos = []string{"http/1.1"} // commands in pods take over their connection
+		config.NextProtos = []string{"http/1.1"} // exec needs a connection upgrade
 		transport, err := rest.TransportFor(config)
 		if err != nil {
 			t.Fatal(err)
@@ -60,7 +60,7 @@ func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
 		}
 		p.servers[cluster] = &httputil.ReverseProxy{
 			Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(upstream) }, Transport: transport, FlushInterval: -1,
-			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { reset(w) }, // the client went away, or the server did
+			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { reset(w) }, // the client or the server disconnected
 		}
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(cluster, w, r) }))
 		t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
@@ -74,21 +74,20 @@ func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
 	return p
 }
 
-// gives sets the fault of the requests to come; nil ends it.
+// gives sets the fault for subsequent requests. nil disables it.
 func (p *apiProxy) gives(fault apiFault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fault = fault
 }
 
-// refuses has requests refused each time.
 func (p *apiProxy) refuses(never func(cluster string, r *http.Request) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.never = never
 }
 
-// faulty are the kinds of requests that had the fault, sorted.
+// faulty returns the kinds of requests that got the fault, sorted.
 func (p *apiProxy) faulty() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -114,7 +113,7 @@ func (p *apiProxy) serve(cluster string, w http.ResponseWriter, r *http.Request)
 	fault(p, cluster, w, r)
 }
 
-// requestKind is what is done to which resource, such as "PATCH statefulsets" or "WATCH pods".
+// requestKind returns the verb and resource of a request, such as "PATCH statefulsets" or "WATCH pods".
 func requestKind(r *http.Request) string {
 	verb := r.Method
 	query := r.URL.Query()
@@ -139,7 +138,7 @@ func requestKind(r *http.Request) string {
 	return verb + " " + parts[0]
 }
 
-// answers is a fault by a status of the API server itself.
+// answers returns a fault that responds with a Kubernetes Status error.
 func answers(code int, reason string, headers ...string) apiFault {
 	return func(_ *apiProxy, _ string, w http.ResponseWriter, _ *http.Request) {
 		for i := 0; i+1 < len(headers); i += 2 {
@@ -147,14 +146,14 @@ func answers(code int, reason string, headers ...string) apiFault {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(code)
-		_ = json.NewEncoder(w).Encode(map[string]any{ // the client may have gone
+		_ = json.NewEncoder(w).Encode(map[string]any{ // the client may have disconnected
 			"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "code": code,
 			"message": "the test's proxy says so",
 		})
 	}
 }
 
-// reset ends the connection as a firewall or a dying server does.
+// reset sends a TCP RST, as a firewall or a crashing server does.
 func reset(w http.ResponseWriter) {
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
@@ -162,7 +161,7 @@ func reset(w http.ResponseWriter) {
 	}
 	conn, _, err := hijacker.Hijack()
 	if err != nil {
-		return // it ended by itself
+		return // already closed
 	}
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
@@ -170,23 +169,21 @@ func reset(w http.ResponseWriter) {
 	_ = conn.Close()
 }
 
-// breaks resets the connection before the server hears of the request.
 func breaks(_ *apiProxy, _ string, w http.ResponseWriter, _ *http.Request) { reset(w) }
 
-// silences carries out the request, and nobody hears that: the connection breaks.
 func silences(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
 	p.carryOut(cluster, r)
 	reset(w)
 }
 
-// hangs carries it out and says nothing until the client gives up.
+// hangs forwards the request and withholds the response until the client gives up.
 func hangs(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
 	p.carryOut(cluster, r)
 	<-r.Context().Done()
 	reset(w)
 }
 
-// carryOut has the server do what was asked, for whoever does not wait for its answer. A stream has no end: it is not begun.
+// carryOut does not forward watches and upgraded connections, because they never finish.
 func (p *apiProxy) carryOut(cluster string, r *http.Request) {
 	if r.URL.Query().Get("watch") != "" || r.Header.Get("Upgrade") != "" {
 		return
@@ -194,7 +191,6 @@ func (p *apiProxy) carryOut(cluster string, r *http.Request) {
 	p.servers[cluster].ServeHTTP(httptest.NewRecorder(), r)
 }
 
-// lags delays everything that a watch tells.
 func lags(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Get("watch") == "" {
 		p.servers[cluster].ServeHTTP(w, r)
@@ -213,13 +209,13 @@ func (l lagging) Read(into []byte) (int, error) {
 	return n, err
 }
 
-// mixesUp has another cluster answer, as after an address was given to another one.
+// mixesUp simulates an API server address that was reassigned to another cluster.
 func mixesUp(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
 	next := clusterNames[(slices.Index(clusterNames, cluster)+1)%len(clusterNames)]
 	p.servers[next].ServeHTTP(w, r)
 }
 
-// proxied has quorate reach the clusters through a proxy.
+// proxied makes quorate connect to the clusters through a new proxy.
 func (b *bank) proxied() *apiProxy {
 	b.t.Helper()
 	p := newAPIProxy(b.t, b.sandbox)

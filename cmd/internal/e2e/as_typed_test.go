@@ -13,24 +13,24 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// notTyped are the beginnings of commands that need more than a sandbox: a registry, a machine of one's own, or a real etcd, which the
-// tests in containers have.
+// notTyped returns the prefixes of commands that need more than a sandbox: a registry, the user's own machine, or a real etcd, which the
+// container tests cover.
 func notTyped() []string { return []string{"make ", "skopeo ", "quorate client -- "} }
 
-// typedPage says what is special about typing a guide.
+// typedPage configures how the commands of one guide are run.
 type typedPage struct {
 	name string
-	// lasting: what it leaves cannot be taken back, and the next pages begin with it.
+	// lasting marks a page whose changes cannot be reverted. Later pages start from its topology.
 	lasting bool
-	// ownClusters: it has clusters of its own, because its database takes the names that the one of the other pages had.
+	// ownClusters gives the page its own sandbox, because its database reuses the names of the other pages' database.
 	ownClusters bool
-	// before is typed first, on a page that does not begin with the deployment of the others.
+	// before runs first, on a page that does not start from the shared deployment.
 	before string
-	// instead has words of its commands that fit no sandbox, each followed by what is typed in their place.
+	// instead holds pairs of old and new text, for arguments that do not work in a sandbox.
 	instead []string
 }
 
-// typedPages are the guides in the order in which they are typed. Each begins with what the last one left that cannot be taken back.
+// typedPages returns the guides in the order in which they run.
 func typedPages() []typedPage {
 	return []typedPage{
 		{name: "quickstart", before: "true"},
@@ -60,19 +60,19 @@ func typedPages() []typedPage {
 	}
 }
 
-// A sandbox answers the names itself, and its pods have no network.
+// These flags do not work in a sandbox, which serves DNS itself and whose pods have no network.
 const (
 	byServer   = " --authority 10.0.0.53:53"
 	probeImage = " --probe-image registry.example.com/quorate:v1.0.0"
 )
 
-// inOneCluster has a CockroachDB from the form of its vendor's manifests.
+// inOneCluster installs CockroachDB from manifests modelled on the vendor's.
 const inOneCluster = `kubectl --context usw1 create namespace bank &&
 kubectl --context usw1 apply -n bank -f ~/one-cluster.yaml &&
 until kubectl --context usw1 -n bank exec cockroachdb-0 -- cockroach init --insecure --host=localhost; do sleep 0.2; done &&
 kubectl --context usw1 -n bank rollout status statefulset cockroachdb`
 
-// byOthers has a database in place of quorate's that quorate does not know.
+// byOthers replaces quorate's deployment with a database for which quorate has no profile.
 const byOthers = `for c in usw1 use1 euw1; do
 kubectl --context $c delete namespace bank && kubectl --context $c create namespace bank && kubectl --context $c apply -n bank -f - <<'END'
 {apiVersion: v1, kind: Service, metadata: {name: bank}, spec: {clusterIP: None, selector: {app: bank}, ports: [{name: db, port: 7000}]}}
@@ -90,7 +90,7 @@ spec:
 END
 kubectl --context $c -n bank rollout status statefulset bank; done`
 
-// TestGuidesAsTyped types what the guides say, from top to bottom, in a shell on a terminal, and answers quorate's questions.
+// The commands of each guide run from top to bottom in a shell on a terminal, and the test answers quorate's prompts.
 func TestGuidesAsTyped(t *testing.T) {
 	t.Parallel()
 	noneForgotten(t)
@@ -105,7 +105,7 @@ func TestGuidesAsTyped(t *testing.T) {
 	}
 }
 
-// noneForgotten: every page with commands is typed.
+// noneForgotten checks that guidePages lists every guide that contains commands.
 func noneForgotten(t *testing.T) {
 	t.Helper()
 	files, err := filepath.Glob("../../../docs/guides/*.md")
@@ -125,7 +125,7 @@ func noneForgotten(t *testing.T) {
 	}
 }
 
-// reader is somebody who types what a guide says.
+// reader types the commands of the guides into an interactive shell.
 type reader struct {
 	t         *testing.T
 	home, dir string
@@ -161,11 +161,11 @@ func (r *reader) types(command string) int {
 	return r.code()
 }
 
-// asked matches the shell's prompt, with the exit code of the last command, or a question of quorate, with the name that it wants.
+// asked matches the shell prompt and captures the last exit code, or matches a quorate prompt and captures the name that it asks for.
 var asked = regexp.MustCompile(`<exit ([0-9]+)>$|Only 'yes' is accepted: $|type the deployment name: $|` +
 	`(?:without region|removal in cluster) ([-a-z0-9]+), type its name: $`)
 
-// code waits for the next prompt, and answers what is asked before it.
+// code waits for the next shell prompt, and answers quorate's prompts in the meantime.
 func (r *reader) code() int {
 	r.t.Helper()
 	for {
@@ -187,7 +187,7 @@ func (r *reader) code() int {
 	}
 }
 
-// hurry shortens the pauses in the topologies, which are there for people and for real databases.
+// hurry shortens the soak periods and health check intervals in the topology files.
 func (r *reader) hurry() {
 	r.t.Helper()
 	const section, pauses = "\n  rollout:\n", "    gateInterval: 200ms\n    soak: 100ms\n"
@@ -206,7 +206,6 @@ func (r *reader) hurry() {
 	}
 }
 
-// follows types a page.
 func (r *reader) follows(t *testing.T, page typedPage) {
 	r.t = t
 	text, err := os.ReadFile("../../../docs/guides/" + page.name + ".md")
@@ -232,7 +231,6 @@ func (r *reader) follows(t *testing.T, page typedPage) {
 	}
 }
 
-// must types a command that has to end well.
 func (r *reader) must(command string) {
 	r.t.Helper()
 	begin := len(r.shell.Output())
@@ -241,7 +239,7 @@ func (r *reader) must(command string) {
 	}
 }
 
-// commands are those that a page has in its blocks of shell, in their order.
+// commands returns the commands in the sh code blocks of a Markdown page, in order.
 func commands(page string) []string {
 	var out []string
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1) {

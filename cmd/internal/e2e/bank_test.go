@@ -20,28 +20,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// bank is one deployment in its own namespace of a sandbox.
+// bank is a quorate deployment in its own namespace of a sandbox.
 type bank struct {
 	t        *testing.T
 	sandbox  *sandboxHandle
 	dir      string
 	settings settings
-	// kubeconfig is the way to the clusters; empty: the sandbox's own.
+	// kubeconfig overrides the sandbox's kubeconfig, if set.
 	kubeconfig string
 }
 
-// settings are what the tests change in the topology.
+// settings holds the values for topologyTemplate.
 type settings struct {
 	Name, Image, Timeout, Soak, CanarySoak string
 	Authorities, Publish                   string // YAML lists
-	Locality                               string // how a replica learns its zone
-	FinalizeAfter                          string // empty: an upgrade ends with its run
-	PodSecurity                            string // empty: pods run as the user of their image
+	Locality                               string // locality.zone
+	FinalizeAfter                          string // empty: an upgrade is finalized by its own run
+	PodSecurity                            string // empty: pods run as the image's user
 	TLS, Issuer                            string // tls.mode; empty: the default
-	Storage                                string // of each replica; empty: 1Gi
-	Class                                  string // of that storage; empty: standard
-	Rollout                                string // more of spec.rollout, a line each; empty: nothing
-	PodRanges                              bool   // the clusters say which addresses their pods have, as the sandbox chooses them
+	Storage                                string // volume size; empty: 1Gi
+	Class                                  string // StorageClass; empty: standard
+	Rollout                                string // additional lines of spec.rollout
+	PodRanges                              bool   // declare the sandbox's pod CIDRs
 	Replicas                               map[string]int
 }
 
@@ -85,10 +85,10 @@ spec:
       clusters: [{name: euw1, replicas: {{.Replicas.euw1}}, zones: [europe-west1-a, europe-west1-b, europe-west1-c]{{if .PodRanges}}, podCIDRs: [10.66.0.0/16]{{end}}}]
 `
 
-// patient is the time that a step has where a test does not want it to run out: none depends on how fast the machine is.
+// patient is for steps that must not time out, even on a slow machine.
 const patient = "5m"
 
-// each is that many replicas in every cluster. An upgrade costs as much as it has replicas.
+// each returns the same replica count for every cluster. The duration of an upgrade is proportional to it.
 func each(replicas int) map[string]int {
 	return map[string]int{"usw1": replicas, "use1": replicas, "euw1": replicas}
 }
@@ -107,7 +107,7 @@ func newBank(t *testing.T, h *sandboxHandle, name string) *bank {
 	return b
 }
 
-// write changes the topology file.
+// write applies change to the settings and rewrites the topology file.
 func (b *bank) write(change func(*settings)) {
 	b.t.Helper()
 	change(&b.settings)
@@ -122,13 +122,11 @@ func (b *bank) write(change func(*settings)) {
 
 func (b *bank) file() string { return filepath.Join(b.dir, "topology.yaml") }
 
-// result is how one invocation ended.
 type result struct {
 	stdout, stderr string
 	code           int
 }
 
-// command prepares one invocation of quorate.
 func (b *bank) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, shared.quorate, append(args, "-f", b.file(), "--kubeconfig",
 		cmp.Or(b.kubeconfig, b.sandbox.kubeconfig))...)
@@ -154,7 +152,7 @@ func (b *bank) quorate(args ...string) result {
 	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// expect runs quorate and fails the test on another exit code.
+// expect runs quorate and fails the test unless it exits with code.
 func (b *bank) expect(code int, args ...string) result {
 	b.t.Helper()
 	r := b.quorate(args...)
@@ -166,15 +164,13 @@ func (b *bank) expect(code int, args ...string) result {
 
 func (b *bank) apply() result { b.t.Helper(); return b.expect(0, "apply", "--auto-approve") }
 
-// expectEmpty: a plan right after has nothing to do.
 func (b *bank) expectEmpty() {
 	b.t.Helper()
-	b.expect(0, "plan", "--detailed-exitcode") // 2: there is something
+	b.expect(0, "plan", "--detailed-exitcode") // exits 2 if there are changes
 }
 
 func (b *bank) plan() *planner.Plan { b.t.Helper(); return b.planned(0) }
 
-// planned is the plan that ends with an exit code.
 func (b *bank) planned(code int) *planner.Plan {
 	b.t.Helper()
 	p, err := planner.Decode([]byte(b.expect(code, "plan", "--output", "json").stdout))
@@ -184,7 +180,7 @@ func (b *bank) planned(code int) *planner.Plan {
 	return p
 }
 
-// countsVoters: the plan of a command that changes clusters counts its promises with the voters that the data really has.
+// countsVoters checks that a command's plan evaluates the survival goal with the voter count that the database reports.
 func (b *bank) countsVoters(args ...string) {
 	b.t.Helper()
 	var line struct{ Plan planner.Plan }
@@ -194,7 +190,7 @@ func (b *bank) countsVoters(args ...string) {
 	}
 }
 
-// document runs quorate for the JSON document that it prints.
+// document runs quorate with --output json, expects the exit code and decodes the output.
 func (b *bank) document(into any, code int, args ...string) result {
 	b.t.Helper()
 	r := b.expect(code, append(args, "--output", "json")...)
@@ -204,7 +200,7 @@ func (b *bank) document(into any, code int, args ...string) result {
 	return r
 }
 
-// journals are the entries of all runs so far, in the order of the runs.
+// journals returns the entries of all runs so far, oldest run first.
 func (b *bank) journals() []journal.Entry {
 	b.t.Helper()
 	files, err := filepath.Glob(filepath.Join(b.dir, "state", "quorate", b.settings.Name, "*.jsonl"))
@@ -267,7 +263,8 @@ func (b *bank) status(code int) statusDocument {
 	return doc
 }
 
-// expectSettled: every replica is ready, of the wanted image, named rightly, and held.
+// expectSettled checks that every replica is ready, runs the desired image and has a correct DNS record, that all partitions are pinned,
+// and that the Leases are released.
 func (b *bank) expectSettled() {
 	b.t.Helper()
 	for _, c := range b.status(0).Clusters {

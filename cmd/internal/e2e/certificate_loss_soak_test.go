@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Where only the disks are left of a database, a new certificate authority takes a person's word, which is said again for a saved plan.
+// If only the PVCs of a database remain, a new CA requires --new-ca, which must be repeated when a saved plan is applied.
 func TestOnlyDisksAreLeft(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "disksleft")

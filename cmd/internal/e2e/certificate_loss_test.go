@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// With all its Secrets gone from all clusters, a database that runs gets no second certificate authority unasked.
-// `quorate certs rotate --ca` makes one, goes on when it is killed, and no replica ends meanwhile.
+// If its Secrets are deleted in all clusters, a running database does not implicitly get a second CA. `quorate certs rotate --ca` creates
+// one and resumes after being killed, and no replica goes down.
 func TestLostCertificateAuthority(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "lostca")
@@ -34,7 +34,7 @@ func TestLostCertificateAuthority(t *testing.T) {
 		if all {
 			b.refusesNewAuthority("ca-lost", "--new-ca")
 		} else {
-			b.expectEmpty() // its certificates hold for long
+			b.expectEmpty() // the certificates are far from expiry
 		}
 		b.expect(1, "certs", "check")
 
@@ -55,7 +55,7 @@ func TestLostCertificateAuthority(t *testing.T) {
 		client := filepath.Join(t.TempDir(), "certs")
 		b.expect(0, "certs", "client", "shop", "--output-dir", client)
 		b.expect(0, "certs", "rotate", "--finish", "--auto-approve")
-		b.expect(0, "certs", "rotate", "--finish", "--auto-approve") // nothing is left to do
+		b.expect(0, "certs", "rotate", "--finish", "--auto-approve") // a no-op
 		b.expect(0, "certs", "check")
 		b.expectEmpty()
 		held, err := os.ReadFile(filepath.Join(client, "client.shop.crt"))
@@ -82,7 +82,7 @@ func TestLostCertificateAuthority(t *testing.T) {
 	b.expectSettled()
 }
 
-// refusesNewAuthority: neither a plan nor an approved run makes one, whatever else is said.
+// refusesNewAuthority checks that plan and apply are refused, even with extraArgs, and that no CA is created.
 func (b *bank) refusesNewAuthority(code string, more ...string) {
 	b.t.Helper()
 	if refusals := b.planned(12).Refusals; len(refusals) != 1 || refusals[0].Code != code {
@@ -98,7 +98,7 @@ func (b *bank) refusesNewAuthority(code string, more ...string) {
 	}
 }
 
-// losesAuthority deletes the authority's key from all clusters, and the replicas' certificates too, as a cleanup by label does.
+// losesAuthority deletes the CA key from all clusters, and optionally the replica certificates, as a cleanup by label would.
 func (b *bank) losesAuthority(all bool) {
 	b.t.Helper()
 	authority, issued := regions.CAName(b.settings.Name), regions.CertificatesName(b.settings.Name)
@@ -112,7 +112,7 @@ func (b *bank) losesAuthority(all bool) {
 	}
 }
 
-// trusts is whom the replicas of a cluster are given to trust.
+// trusts returns the CAs that the replicas of a cluster trust.
 func (b *bank) trusts(cluster string) certificates.Trust {
 	b.t.Helper()
 	return certificates.Trust{Trusted: string(b.certificateFile(cluster, "ca.crt"))}

@@ -16,8 +16,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// TestBroughtCertificates: people bring certificates of their own. What a name lacks is refused before a replica
-// starts, and new ones are taken up without a restart.
+// Unusable certificates are refused before a replica starts, and renewed ones are loaded without a restart.
 func TestBroughtCertificates(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "brought")
@@ -38,13 +37,13 @@ func TestBroughtCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.bringsCertificates(other, "use1")
-	b.refusesCertificates("euw1", "use1", "usw1") // each refuses the others
+	b.refusesCertificates("euw1", "use1", "usw1") // use1 and the other clusters do not trust each other
 	b.bringsCertificates(ca, "use1")
 	b.apply()
 	b.expectEmpty()
 	b.expect(0, "certs", "check")
 
-	for _, cluster := range clusterNames { // nobody would know anybody until the last one has its own
+	for _, cluster := range clusterNames { // replicas would reject each other until the last one has reloaded
 		b.bringsCertificates(other, cluster)
 	}
 	b.refusesCertificates("euw1", "use1", "usw1")
@@ -69,7 +68,7 @@ func TestBroughtCertificates(t *testing.T) {
 	b.expectSettled()
 }
 
-// refusesCertificates: a plan names these clusters, sorted, for their certificates.
+// refusesCertificates checks that the plan refuses the certificates of exactly these clusters, which must be sorted.
 func (b *bank) refusesCertificates(clusters ...string) {
 	b.t.Helper()
 	var refused []string
@@ -85,7 +84,7 @@ func (b *bank) refusesCertificates(clusters ...string) {
 	}
 }
 
-// bringsCertificates puts certificates into the Secret of one cluster, in place of those that are there.
+// bringsCertificates replaces the certificate Secret of a cluster with certificates issued by ca.
 func (b *bank) bringsCertificates(ca *certificates.CA, cluster string) {
 	b.t.Helper()
 	text, err := os.ReadFile(b.file())

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestCertManagerMounted: the pods mount what cert-manager fills. Before the first replica starts all of
-// them are there and all authorities are trusted everywhere; one that is renewed is taken up without a restart.
+// The pods mount the Secrets that cert-manager writes. All Secrets exist and every cluster trusts all CAs before the first replica
+// starts. A renewed certificate is loaded without a restart.
 func TestCertManagerMounted(t *testing.T) {
 	t.Parallel()
 	b := newManagedBank(t, "mounted", "{name: ours, kind: Issuer}")
@@ -39,7 +39,7 @@ func TestCertManagerMounted(t *testing.T) {
 	for _, cluster := range clusterNames {
 		b.sandbox.kubectl(t, strings.ReplaceAll(authority, "ours", "next"), "--context", cluster, "-n", b.settings.Name, "apply", "-f", "-")
 	}
-	// To have them handed on, by another authority, and back.
+	// Enable distribution by quorate, switch to another CA, and disable distribution again.
 	for _, issuer := range []string{
 		"{name: ours, kind: Issuer}, handOn: enabled", "{name: next, kind: Issuer}, handOn: enabled", "{name: next, kind: Issuer}",
 	} {

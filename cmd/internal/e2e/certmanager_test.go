@@ -20,10 +20,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestCertManager: cert-manager's own controllers issue the certificates, in each cluster by another authority, which
-// they renew with another key, as they do by default. The replicas keep what they have until somebody hands the new
-// certificates on, with no more rights than are printed for that; then they take them up without a restart. In the end
-// no key is left.
+// Real cert-manager controllers issue the certificates from a different CA in each cluster, and renew each CA with a new key, as they do
+// by default. The replicas keep their certificates until a user with only the printed permissions distributes the new ones, and then load
+// them without a restart. Destroying the deployment deletes all its keys.
 func TestCertManager(t *testing.T) {
 	t.Parallel()
 	b := newManagedBank(t, "managed", "{name: ours, kind: Issuer}, handOn: enabled")
@@ -62,7 +61,7 @@ func TestCertManager(t *testing.T) {
 	if err := b.sandbox.clients["use1"].CoreV1().Secrets("managed").Delete(t.Context(), mounted, metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	b.expect(1, "certs", "check") // a replica that restarted would wait for it
+	b.expect(1, "certs", "check") // a restarted replica would wait for the Secret
 	if said := b.expect(0, "status").stdout; !strings.Contains(said, mounted+" is missing") {
 		t.Errorf("status does not report it:\n%s", said)
 	}
@@ -83,7 +82,6 @@ func TestCertManager(t *testing.T) {
 	}
 }
 
-// newManagedBank installs a database with certificates of cert-manager.
 func newManagedBank(t *testing.T, name, issuer string) *bank {
 	t.Helper()
 	b := newBank(t, sandbox(t, "gate-on"), name)
@@ -95,7 +93,6 @@ func newManagedBank(t *testing.T, name, issuer string) *bank {
 	return b
 }
 
-// certificateIn is what a Secret of the deployment holds as a certificate.
 func (b *bank) certificateIn(cluster, secret string) string {
 	b.t.Helper()
 	found, err := b.sandbox.clients[cluster].CoreV1().Secrets(b.settings.Name).Get(b.t.Context(), secret, metav1.GetOptions{})
@@ -120,7 +117,7 @@ func (b *bank) podUIDs() map[types.UID]bool {
 	return out
 }
 
-// renewsInTurn has cert-manager renew a Certificate now, in every cluster, as `cmctl renew` does.
+// renewsInTurn renews a Certificate in every cluster, as `cmctl renew` does, and waits for its Secret to change.
 func (b *bank) renewsInTurn(certificate, secret string) {
 	b.t.Helper()
 	before := map[string]string{}
@@ -140,7 +137,7 @@ func (b *bank) renewsInTurn(certificate, secret string) {
 	}
 }
 
-// authority is one that cert-manager issues and renews by itself, and its issuer.
+// authority defines a self-signed CA that cert-manager renews, and an Issuer for it.
 const authority = `apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata: {name: itself}
@@ -157,7 +154,7 @@ metadata: {name: ours}
 spec: {ca: {secretName: ours}}
 `
 
-// startsCertManager has cert-manager run for each cluster, with an issuer in the deployment's namespace.
+// startsCertManager runs cert-manager for each cluster, with an Issuer in the deployment's namespace.
 func (b *bank) startsCertManager() {
 	b.t.Helper()
 	const module = "certmanager"
@@ -191,14 +188,14 @@ func (b *bank) startsCertManager() {
 		manager := subprocess.Start(b.t, exec.CommandContext(b.t.Context(), binary, kubeconfig))
 		b.t.Cleanup(func() {
 			if !manager.Ended() {
-				_ = manager.Signal(syscall.SIGTERM) // it may end meanwhile
+				_ = manager.Signal(syscall.SIGTERM) // it may have exited in the meantime
 				manager.Wait()
 			}
 		})
 	}
 }
 
-// servesCertManager waits until a cluster knows what cert-manager defines. `kubectl wait` fails where a definition has no conditions yet.
+// servesCertManager polls discovery, because `kubectl wait` fails on a CRD that has no conditions yet.
 func (b *bank) servesCertManager(cluster string) {
 	b.t.Helper()
 	eventually(b.t, cluster+" serves the cert-manager CRDs", func() string {

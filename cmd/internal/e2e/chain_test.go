@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// TestChainedClusters: three clusters that all call themselves cluster.local, each with a CoreDNS of its own whose plugin
-// kubernetes asks its API server, and no name server. After `dns stub --chain` each of them answers for the replicas of all.
+// Three clusters all use the domain cluster.local. Each has its own CoreDNS with the kubernetes plugin, and there is no quorate DNS
+// server. After `dns stub --chain`, every CoreDNS resolves the replicas of all clusters.
 func TestChainedClusters(t *testing.T) {
 	servers.Needed(t)
 	t.Parallel()
@@ -48,14 +48,14 @@ func TestChainedClusters(t *testing.T) {
 	}
 }
 
-// clusterDNS is the Corefile of a cluster's own DNS, on loopback.
+// clusterDNS returns the Corefile for a cluster's DNS service on a loopback port.
 func (b *bank) clusterDNS(cluster, address string) string {
 	return fmt.Sprintf(".:%d {\n    bind 127.0.0.1\n    errors\n    kubernetes cluster.local {\n        kubeconfig %s %s\n        ttl "+
 		"1\n    }\n}\n",
 		netip.MustParseAddrPort(address).Port(), b.sandbox.kubeconfig, cluster)
 }
 
-// runs has a CoreDNS run until the test ends.
+// runs runs CoreDNS until the test finishes.
 func (b *bank) runs(cluster, corefile string) {
 	b.t.Helper()
 	file := filepath.Join(b.dir, "Corefile."+cluster)
@@ -75,7 +75,7 @@ func (b *bank) runs(cluster, corefile string) {
 	})
 }
 
-// resolves waits until a cluster's DNS, which reads what it serves in its own time, answers the name with the address.
+// resolves polls a DNS server until it resolves name to want.
 func (b *bank) resolves(server, name string, want netip.Addr) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)

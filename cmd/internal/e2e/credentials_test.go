@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// putInside gives the bank a name server inside every cluster, at a free address of its Service range.
+// putInside edits the topology to run a DNS server in every cluster, at a free address of the Service CIDR.
 func (b *bank) putInside() {
 	b.t.Helper()
 	data, err := os.ReadFile(b.file())
@@ -41,7 +41,7 @@ func (b *bank) putInside() {
 	}
 }
 
-// seesFromInside has pods look at the network, who find nothing wrong.
+// seesFromInside runs preflight with probes from pods, and checks that the network and pod DNS checks pass.
 func (b *bank) seesFromInside(from ...string) {
 	b.t.Helper()
 	failed, doubtful := b.preflight(0, append([]string{"--mode", "preflight"}, from...)...)
@@ -52,7 +52,7 @@ func (b *bank) seesFromInside(from ...string) {
 	}
 }
 
-// tokens are what the Secrets of all clusters hold.
+// tokens returns the tokens in the credentials Secrets of all clusters.
 func (b *bank) tokens() []string {
 	b.t.Helper()
 	var out []string
@@ -82,7 +82,7 @@ func (b *bank) credentialsOf(cluster, deployment string) *corev1.Secret {
 	return secret
 }
 
-// kept are all files that runs left on this machine.
+// kept returns the concatenated contents of all files that runs wrote on this machine.
 func (b *bank) kept() string {
 	b.t.Helper()
 	var out strings.Builder
@@ -100,8 +100,7 @@ func (b *bank) kept() string {
 	return out.String()
 }
 
-// TestCredentials: a run, and the command beside it, put tokens straight into the clusters'
-// Secrets, and nowhere else.
+// `apply` and `dns credentials` write tokens directly to the clusters' Secrets, and never to output, logs or journals.
 func TestCredentials(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "tokens")
@@ -155,11 +154,11 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// shows tells whether a good part of a token is in a text, as it is or encoded as in a Secret.
+// shows reports whether text contains a substantial part of a token, either verbatim or base64-encoded as in a Secret.
 func shows(text, token string) bool {
 	parts := strings.Split(token, ".")
 	encoded := base64.StdEncoding.EncodeToString([]byte(token))
-	// A token's header is the same for all of one issuer; its claims and its signature are its own.
+	// All tokens of an issuer share the JWT header, so only the claims and the signature are compared.
 	return strings.Contains(text, parts[1][:60]) || strings.Contains(text, parts[2][:60]) ||
 		strings.Contains(text, encoded[len(encoded)-80:])
 }

@@ -65,7 +65,6 @@ func TestDecommissionIsCheckedPausedAndCancelled(t *testing.T) {
 	assert.DeepEqual(t, b.memberships("euw1", "paused-1"), []string{"decommissioned"})
 }
 
-// nodeID returns the ID of the node that runs in a pod.
 func (b *bank) nodeID(cluster, pod string) string {
 	b.t.Helper()
 	return strings.Fields(b.sandbox.kubectl(b.t, "", "--context", cluster, "-n", b.settings.Name, "exec", pod, "--", "cockroach", "sql",

@@ -41,7 +41,7 @@ var chartSelfSigned = []string{
 `,
 }
 
-// A default installation of CockroachDB's Helm chart is refused, and spreads to three regions after the commands of the guide.
+// A default installation of CockroachDB's Helm chart is refused, and expands to three regions after the commands of the guide.
 func TestSpreadDefaultChart(t *testing.T) {
 	t.Parallel()
 	s := newSpreading(t, form{

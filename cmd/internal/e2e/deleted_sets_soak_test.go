@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// deletesSet deletes a cluster's StatefulSet by hand, and waits until it is gone.
+// deletesSet deletes a cluster's StatefulSet and waits until it is gone.
 func (b *bank) deletesSet(cluster string, propagation metav1.DeletionPropagation) {
 	b.t.Helper()
 	sets := b.sandbox.clients[cluster].AppsV1().StatefulSets(b.settings.Name)
@@ -27,7 +27,6 @@ func (b *bank) deletesSet(cluster string, propagation metav1.DeletionPropagation
 	})
 }
 
-// until waits for a condition in the clusters.
 func (b *bank) until(what string, holds func(context.Context) bool) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
@@ -41,7 +40,7 @@ func (b *bank) until(what string, holds func(context.Context) bool) {
 	}
 }
 
-// fell are the replicas that were away at any time since the recording began, as cluster/pod.
+// fell returns the replicas that were down at any time during the recording, as cluster/pod.
 func fell(recorded *podwatch.Recorder) []string {
 	var out []string
 	for _, cluster := range clusterNames {
@@ -55,8 +54,8 @@ func fell(recorded *podwatch.Recorder) []string {
 	return slices.Compact(out)
 }
 
-// StatefulSets that people delete around their pods, as to grow the disks, are made anew around them in any number of
-// clusters: no replica goes away, all volumes get the new size, and the next upgrade takes them one at a time.
+// StatefulSets that were deleted with --cascade=orphan, in any number of clusters, are recreated without a pod going down. A subsequent
+// upgrade expands all volumes and updates one replica at a time.
 func TestSetsDeletedAroundTheirPods(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "orphans")
@@ -66,7 +65,7 @@ func TestSetsDeletedAroundTheirPods(t *testing.T) {
 		for _, cluster := range clusters {
 			b.deletesSet(cluster, metav1.DeletePropagationOrphan)
 		}
-		// What the pods were made of is on record too, where a clean-up took the revisions.
+		// The pod template is also recorded, in case a cleanup has deleted the ControllerRevisions.
 		revisions := b.sandbox.clients["euw1"].AppsV1().ControllerRevisions("orphans")
 		assert.NilError(t, revisions.DeleteCollection(t.Context(), metav1.DeleteOptions{}, metav1.ListOptions{}))
 		b.expect(2, "plan", "--detailed-exitcode")
@@ -81,7 +80,7 @@ func TestSetsDeletedAroundTheirPods(t *testing.T) {
 	recorded = podwatch.Record(t, b.sandbox.clients, "orphans")
 	entries := len(b.journals())
 	b.write(func(s *settings) { s.Image, s.Storage = "v25.4.1", "2Gi" })
-	b.deletesSet("euw1", metav1.DeletePropagationOrphan) // that of use1 is left to the run
+	b.deletesSet("euw1", metav1.DeletePropagationOrphan) // the run itself recreates the one in use1
 	b.apply()
 	recorded.Close()
 	assert.Equal(t, len(recorded.Judge(t, b.journals()[entries:])), 6)

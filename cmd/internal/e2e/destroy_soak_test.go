@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// A destroy ends pods that have lost their StatefulSet, and is not done while a finalizer keeps that. If it is killed after it has
-// deleted a namespace, the same command goes on at once.
+// `destroy` deletes orphaned pods, and fails while a finalizer holds the StatefulSet. If it is killed after deleting a namespace, a
+// re-run resumes immediately.
 func TestDestroyOfWhatIsHalfGone(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "halfgone")

@@ -15,14 +15,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A deployment that was taken out of its clusters comes back with its data. With its data nothing is left of it, not even a namespace.
+// A destroyed deployment can be reinstalled with its data. With --delete-data nothing remains, not even the namespace.
 func TestDestroy(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "removed")
 	b.write(func(s *settings) { s.TLS = "builtin" })
-	b.expect(0, "destroy", "--auto-approve") // there is nothing yet
+	b.expect(0, "destroy", "--auto-approve") // nothing is installed yet
 	b.expect(0, "apply", "--dry-run")
-	b.expect(2, "plan", "--detailed-exitcode") // nor is there now
+	b.expect(2, "plan", "--detailed-exitcode") // the dry run installed nothing
 	b.apply()
 	inits := len(b.sandbox.inits(t, "removed"))
 	printed := b.grant("destroy", "rights-destroy")
@@ -54,7 +54,7 @@ func TestDestroy(t *testing.T) {
 	operator.sandbox, _ = b.sandbox.as(t, "rights-destroy-data")
 	operator.killedInErasing()
 	operator.expect(0, "destroy", "--delete-data", "removed", "--auto-approve")
-	for cluster, client := range b.sandbox.clients { // somebody else's Role keeps the namespace
+	for cluster, client := range b.sandbox.clients { // a Role that quorate does not manage preserves the namespace
 		_, err := client.CoreV1().Namespaces().Get(t.Context(), "removed", metav1.GetOptions{})
 		assert.NilError(t, err, cluster)
 		assert.NilError(t, client.RbacV1().RoleBindings("removed").DeleteCollection(t.Context(), metav1.DeleteOptions{},
@@ -73,10 +73,10 @@ func TestDestroy(t *testing.T) {
 			time.Sleep(200 * time.Millisecond)
 		}
 	}
-	b.expect(0, "destroy", "--delete-data", "removed", "--auto-approve") // there is nothing left
+	b.expect(0, "destroy", "--delete-data", "removed", "--auto-approve") // a no-op
 }
 
-// killedInErasing kills a run as soon as it has deleted the last record, before it gives back its lock.
+// killedInErasing kills `destroy --delete-data` as soon as it has deleted the last state ConfigMap, before it releases the lock.
 func (b *bank) killedInErasing() {
 	b.t.Helper()
 	run := b.start("destroy", "--delete-data", b.settings.Name, "--auto-approve")
@@ -89,7 +89,6 @@ func (b *bank) killedInErasing() {
 	run.Wait()
 }
 
-// without tells whether a cluster has no record of the deployment.
 func (b *bank) without(client kubernetes.Interface) bool {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)

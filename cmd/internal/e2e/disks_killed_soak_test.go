@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// A growth is killed after each of its writes to claims, StatefulSets and pods, and is given again at once, while pods still end.
-// Nothing runs beside it, since it slows the pods of the whole sandbox.
+// An expansion is killed after each write to a PVC, StatefulSet or pod, and re-run immediately while pods are still terminating. The test
+// does not run in parallel, because it delays pod termination in the whole sandbox.
 func TestDisksGrowThoughKilledAtEachWrite(t *testing.T) {
 	h := sandbox(t, "gate-on")
 	h.must(t, "db", "set", "--name", h.name, "--termination-delay", "3s")
@@ -52,15 +52,15 @@ func TestDisksGrowThoughKilledAtEachWrite(t *testing.T) {
 			assert.DeepEqual(t, remade(recorded), restarted)
 
 			b.write(func(s *settings) { s.Replicas = map[string]int{"usw1": 2, "use1": 3, "euw1": 2} })
-			b.apply() // it also takes over the lock of a run that was killed after its last write
+			b.apply() // also acquires the lock of a run that was killed after its last write
 			assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"2Gi of 2Gi": 7})
 			b.expectSettled()
 		})
 	}
 }
 
-// killedAtEachWrite gives a command until it ends by itself, and returns how often it was killed: twice for each kind of write to each
-// claim, StatefulSet and pod, so that there is an end.
+// killedAtEachWrite re-runs a command until it exits by itself, and returns the number of kills. It kills at most twice for each kind of
+// write to each PVC, StatefulSet and pod, so that the loop terminates.
 func (b *bank) killedAtEachWrite(args ...string) (kills int) {
 	b.t.Helper()
 	through := *b
@@ -93,7 +93,7 @@ func (b *bank) killedAtEachWrite(args ...string) (kills int) {
 	return kills
 }
 
-// changesDisks tells whether a write of a growth has succeeded. The marks of the lock, with which every run begins, are none.
+// changesDisks ignores the lock's fencing writes, with which every run starts.
 func changesDisks(answer *http.Response) bool {
 	kinds := []string{"PATCH persistentvolumeclaims", "PATCH statefulsets", "DELETE statefulsets", "DELETE pods"}
 	return answer.StatusCode < http.StatusMultipleChoices && slices.Contains(kinds, requestKind(answer.Request)) &&

@@ -18,10 +18,9 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// exitFailed is the exit code of a run whose step has failed.
 const exitFailed = 1
 
-// makesClass makes a StorageClass like fast-ssd in every cluster, which the test may change.
+// makesClass copies fast-ssd in every cluster, so that the test can modify the copy.
 func (b *bank) makesClass(name string) {
 	b.t.Helper()
 	for _, client := range b.sandbox.clients {
@@ -40,13 +39,13 @@ func (b *bank) changesClass(cluster, patch string) {
 	assert.NilError(b.t, err)
 }
 
-// drivesAs tells the played driver of the deployment's class what to be like.
+// drivesAs sets a sandbox annotation on the deployment's StorageClass.
 func (b *bank) drivesAs(cluster, key, value string) {
 	b.t.Helper()
 	b.changesClass(cluster, fmt.Sprintf(`{"metadata": {"annotations": {"sandbox.quorate.dev/%s": %q}}}`, key, value))
 }
 
-// enlarges has cluster/claim ask for a size, as a person would.
+// enlarges sets the requested size of the PVC named cluster/pvc, as `kubectl patch` would.
 func (b *bank) enlarges(name, size string) {
 	b.t.Helper()
 	cluster, claim, _ := strings.Cut(name, "/")
@@ -56,7 +55,7 @@ func (b *bank) enlarges(name, size string) {
 	assert.NilError(b.t, err)
 }
 
-// claimSizes says for each cluster/claim what it has of what it asks for, such as "1Gi of 2Gi".
+// claimSizes returns the capacity and requested size of each PVC, such as "1Gi of 2Gi", keyed by cluster/pvc.
 func (b *bank) claimSizes() map[string]string {
 	b.t.Helper()
 	out := map[string]string{}
@@ -87,7 +86,7 @@ func (b *bank) setUIDs() map[string]types.UID {
 	return out
 }
 
-// remade are the replicas that had more than one pod, sorted.
+// remade returns the replicas that had more than one pod, sorted.
 func remade(recorded *podwatch.Recorder) []string {
 	var out []string
 	for replica, pods := range recorded.Born() {
@@ -99,7 +98,7 @@ func remade(recorded *podwatch.Recorder) []string {
 	return out
 }
 
-// expectGrown: all nine volumes have the size, so have the templates of new StatefulSets, and nothing is left to do.
+// expectGrown checks that all nine PVCs and the templates of the recreated StatefulSets have the size, and that the plan is empty.
 func (b *bank) expectGrown(size string, former map[string]types.UID) {
 	b.t.Helper()
 	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{size + " of " + size: 9})
@@ -107,7 +106,7 @@ func (b *bank) expectGrown(size string, former map[string]types.UID) {
 	b.expectSettled()
 }
 
-// expectRemade: all StatefulSets are new ones with that size, and nothing is left to do.
+// expectRemade checks that all StatefulSets have new UIDs and the given storage size, and that the plan is empty.
 func (b *bank) expectRemade(size string, former map[string]types.UID) {
 	b.t.Helper()
 	for _, cluster := range clusterNames {
@@ -118,8 +117,8 @@ func (b *bank) expectRemade(size string, former map[string]types.UID) {
 	b.expectEmpty()
 }
 
-// awaitRefusal waits until a plan has this refusal for these clusters and no other, since admission follows classes and quotas by a
-// watch. Then apply is refused too.
+// awaitRefusal waits until the plan has this refusal for exactly these clusters, because admission sees StorageClass and quota changes
+// asynchronously. It then checks that apply is refused too.
 func (b *bank) awaitRefusal(code string, clusters ...string) {
 	b.t.Helper()
 	var want, got []string
@@ -142,7 +141,7 @@ func (b *bank) awaitRefusal(code string, clusters ...string) {
 	b.expect(12, "apply", "--auto-approve")
 }
 
-// patchesOwn patches the StatefulSet or the Service that has the deployment's name.
+// patchesOwn patches the object that is named after the deployment.
 func (b *bank) patchesOwn(cluster, resource, patch string) {
 	b.t.Helper()
 	client := b.sandbox.clients[cluster].CoreV1().RESTClient()
@@ -153,19 +152,18 @@ func (b *bank) patchesOwn(cluster, resource, patch string) {
 	assert.NilError(b.t, request.Body([]byte(patch)).Do(b.t.Context()).Error())
 }
 
-// keeps puts a finalizer on that object, so that it stays once it is deleted.
+// keeps blocks the deletion of the deployment's StatefulSet or Service.
 func (b *bank) keeps(cluster, resource string) {
 	b.t.Helper()
 	b.patchesOwn(cluster, resource, `{"metadata": {"finalizers": ["example.com/slow"]}}`)
 }
 
-// letsGo takes that finalizer away.
 func (b *bank) letsGo(cluster, resource string) {
 	b.t.Helper()
 	b.patchesOwn(cluster, resource, `{"metadata": {"$deleteFromPrimitiveList/finalizers": ["example.com/slow"]}}`)
 }
 
-// outlasts runs a command, lets that object go once the command waits for it, and expects success.
+// outlasts runs a command, removes the finalizer once the command waits for it, and expects success.
 func (b *bank) outlasts(cluster, resource string, args ...string) {
 	b.t.Helper()
 	run := b.start(args...)
@@ -174,7 +172,8 @@ func (b *bank) outlasts(cluster, resource string, args ...string) {
 	assert.Equal(b.t, run.Wait(), 0, run.Output())
 }
 
-// killedAfter kills a command as soon as an API server has answered a kind of request (requestKind) with this status, before it hears so.
+// killedAfter runs a command and kills it when an API server returns status for a request of this kind (see requestKind), before the
+// command receives the response.
 func (b *bank) killedAfter(kind string, status int, args ...string) {
 	b.t.Helper()
 	through := *b

@@ -12,7 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// Smaller disks of another class: the StatefulSets are made anew without the end of a pod, then one replica after the other moves.
+// A switch to smaller volumes of another StorageClass recreates the StatefulSets without deleting a pod. The replicas are then replaced
+// one at a time.
 func TestDisksOfAnotherClass(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "moves")
@@ -28,7 +29,7 @@ func TestDisksOfAnotherClass(t *testing.T) {
 	b.expect(0, "replace", "--all", "--auto-approve")
 	recorded.Close()
 	assert.Equal(t, len(recorded.Judge(t, b.journals()[journaled:])), 6)
-	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"4Gi of 4Gi": 6, "8Gi of 8Gi": 6}) // the former disks are kept
+	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"4Gi of 4Gi": 6, "8Gi of 8Gi": 6}) // the previous volumes are retained
 	for _, client := range b.sandbox.clients {
 		for _, name := range []string{"datadir-moves-0", "datadir-moves-1"} {
 			claim, err := client.CoreV1().PersistentVolumeClaims("moves").Get(t.Context(), name, metav1.GetOptions{})
@@ -40,8 +41,8 @@ func TestDisksOfAnotherClass(t *testing.T) {
 	b.expectEmpty()
 }
 
-// A run that detaches a volume is killed while the StatefulSet is gone, and while a pod is gone too. Only that replica may restart
-// twice: the next run brings its pod back before the resizer's backoff has passed.
+// A run that detaches a volume is killed while the StatefulSet is deleted, and again while a pod is deleted too. Only that replica may
+// restart twice, because the next run recreates its pod before the resizer's backoff has elapsed.
 func TestDisksGrowDetachedThoughKilled(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "detaches")

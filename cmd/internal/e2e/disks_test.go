@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Nine volumes grow with the printed rights, whatever their drivers are like and wherever the run is killed. No pod ends, unless its
-// driver needs that and a person has agreed.
+// Nine PVCs are expanded with the printed permissions, with different CSI driver behaviours and with runs killed at several points. A pod
+// restarts only if its driver requires it and the user has allowed it.
 func TestDisksGrow(t *testing.T) {
 	t.Parallel()
 	const user = "grows-operator"
@@ -57,7 +57,7 @@ func TestDisksGrow(t *testing.T) {
 	b.makesAnewWhatIsBeingDeleted()
 }
 
-// makesAnewWhatIsBeingDeleted: a dry run finds nothing to change in any object that a finalizer keeps, as in a StatefulSet that goes.
+// makesAnewWhatIsBeingDeleted covers an object that a finalizer holds. As with a terminating StatefulSet, a dry run shows no diff for it.
 func (b *bank) makesAnewWhatIsBeingDeleted() {
 	b.t.Helper()
 	services := b.sandbox.clients["euw1"].CoreV1().Services(b.settings.Name)
@@ -68,7 +68,7 @@ func (b *bank) makesAnewWhatIsBeingDeleted() {
 	assert.NilError(b.t, err)
 }
 
-// refusesToGrow: the last cluster's class allows no expansion, a quota has room for one claim but not for three, the size is smaller.
+// refusesToGrow covers a StorageClass that forbids expansion, a quota with capacity for only one of three PVCs, and a smaller size.
 func (b *bank) refusesToGrow() {
 	b.t.Helper()
 	b.changesClass("euw1", `{"allowVolumeExpansion": false}`)
@@ -93,11 +93,11 @@ func (b *bank) refusesToGrow() {
 	b.write(func(s *settings) { s.Storage = "2Gi" })
 }
 
-// stopsAtTheFifth: four volumes stay grown, nobody asks for the last four, and status has the driver's answer.
+// stopsAtTheFifth fails the fifth resize. Four PVCs stay expanded, the last four are untouched, and status shows the driver's error.
 func (b *bank) stopsAtTheFifth() {
 	b.t.Helper()
 	b.drivesAs("use1", "resize-fails", "datadir-grows-1")
-	b.write(func(s *settings) { s.Timeout = "15s" }) // how long a driver may fail
+	b.write(func(s *settings) { s.Timeout = "15s" }) // how long the driver may keep failing
 	assert.Assert(b.t, strings.Contains(b.expect(exitFailed, "apply", "--auto-approve").stderr, "the storage pool has no room"))
 	b.write(func(s *settings) { s.Timeout = patient })
 	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{"2Gi of 2Gi": 4, "1Gi of 2Gi": 1, "1Gi of 1Gi": 4})
@@ -106,8 +106,8 @@ func (b *bank) stopsAtTheFifth() {
 	b.drivesAs("use1", "resize-fails", "")
 }
 
-// growsThoughKilled: a saved plan is killed after a claim's patch, after a StatefulSet's deletion, and after the next one is created.
-// The last run begins while a StatefulSet that was deleted is still there.
+// growsThoughKilled kills the expansion after a PVC patch, a StatefulSet deletion and a StatefulSet creation. The last run starts while a
+// deleted StatefulSet is still terminating.
 func (b *bank) growsThoughKilled() {
 	b.t.Helper()
 	saved := filepath.Join(b.dir, "grow.json")
@@ -120,7 +120,7 @@ func (b *bank) growsThoughKilled() {
 	b.outlasts("use1", "statefulsets", "apply", saved, "--auto-approve")
 }
 
-// takesUpWhatGrewByHand: the plan offers the line for the file, and with it only the StatefulSets are made anew.
+// takesUpWhatGrewByHand checks that the plan suggests the new size for the topology file, and then only recreates the StatefulSets.
 func (b *bank) takesUpWhatGrewByHand() {
 	b.t.Helper()
 	sets := b.setUIDs()
@@ -136,8 +136,8 @@ func (b *bank) takesUpWhatGrewByHand() {
 	b.expectGrown("3Gi", sets)
 }
 
-// restartsToGrow: the first cluster's driver enlarges no attached volume, and the second's no mounted file system. The third needs no
-// restart, and gets none.
+// restartsToGrow uses drivers that cannot expand an attached volume (usw1) or a mounted file system (use1). The replicas in euw1 must not
+// restart.
 func (b *bank) restartsToGrow(recorded *podwatch.Recorder) {
 	b.t.Helper()
 	sets, journaled := b.setUIDs(), len(b.journals())

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestSyncTakesANewKey: where the key of a primary is exchanged, a writer that runs goes on with the new one.
+// A running `dns sync` recovers when the key file is replaced with the primary server's current key.
 func TestSyncTakesANewKey(t *testing.T) {
 	t.Parallel()
 	n := newNamed(t, sandbox(t, "gate-on"), "rekeyed", 2)

@@ -13,31 +13,30 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// slicesOfCluster is over how many EndpointSlices a played cluster's pods are spread; one more takes pods that end.
+// slicesOfCluster is the number of slices over which a cluster's fake pods are distributed. One more slice holds a terminating pod.
 const slicesOfCluster = 3
 
-// addressesPlayed counts the addresses that were given out: none is given twice.
+// addressesPlayed ensures that no address is assigned twice.
 var addressesPlayed atomic.Int64
 
-// played is one cluster's EndpointSlices, which the test writes in place of the controller: that one would need
-// pods, and takes longer to tell of them than what is measured here. Its methods are for one goroutine at a time.
+// played writes a cluster's EndpointSlices in place of the controller, which would need pods and is slower than the latency that the
+// tests measure. Its methods are not safe for concurrent use.
 type played struct {
-	sync.Mutex // held by who changes it
+	sync.Mutex // held by the caller that changes the endpoints
 
 	n       *named
 	cluster string
 	pods    []playedPod
-	ending  *discoveryv1.Endpoint // a pod that ends, beside its follower
+	ending  *discoveryv1.Endpoint // a pod that coexists with its replacement
 }
 
-// playedPod is one replica's pod.
 type playedPod struct {
-	address string // empty: there is none
+	address string // empty: the replica has no pod
 	uid     string
 	unready bool
 }
 
-// plays makes namespaces, Services and EndpointSlices.
+// plays creates the namespace, Service and EndpointSlices in every cluster.
 func (n *named) plays() map[string]*played {
 	n.t.Helper()
 	n.makesNamespaces()
@@ -66,7 +65,7 @@ func (n *named) plays() map[string]*played {
 	return out
 }
 
-// renew gives a replica a new pod with a new address; nobody knows of it before it is written.
+// renew gives a replica a new UID and address, in memory only.
 func (p *played) renew(ordinal int) {
 	next := addressesPlayed.Add(1)
 	p.pods[ordinal] = playedPod{address: fmt.Sprintf("10.%d.%d.%d", 100+next>>16, next>>8&255, next&255), uid: fmt.Sprintf("uid-%d", next)}
@@ -80,7 +79,6 @@ func (p *played) endpoint(ordinal int) discoveryv1.Endpoint {
 	}
 }
 
-// slice is one of the cluster's EndpointSlices as it should be now.
 func (p *played) slice(i int) *discoveryv1.EndpointSlice {
 	s := &discoveryv1.EndpointSlice{
 		ObjectMeta: metav1.ObjectMeta{
@@ -103,7 +101,7 @@ func (p *played) slice(i int) *discoveryv1.EndpointSlice {
 	return s
 }
 
-// write makes one EndpointSlice so, and returns its version.
+// write writes slice i and returns its resourceVersion.
 func (p *played) write(i int) string {
 	p.n.t.Helper()
 	api := p.n.sandbox.clients[p.cluster].DiscoveryV1().EndpointSlices(p.n.settings.Name)
@@ -115,15 +113,15 @@ func (p *played) write(i int) string {
 	return written.ResourceVersion
 }
 
-// moves gives a replica a new pod, and returns the version of the EndpointSlice that says so, and the address.
+// moves publishes a new pod for a replica, and returns the resourceVersion of the EndpointSlice and the new address.
 func (p *played) moves(ordinal int) (version, address string) {
 	p.n.t.Helper()
 	p.renew(ordinal)
 	return p.write(ordinal % slicesOfCluster), p.pods[ordinal].address
 }
 
-// truth is what a cluster's API server says: the address of each replica that has a pod, by name. Of two pods the
-// one that does not end counts.
+// truth returns the address of each replica by DNS name, according to the cluster's EndpointSlices. A running pod takes precedence over a
+// terminating one.
 func (n *named) truth(cluster string) map[string]string {
 	n.t.Helper()
 	list, err := n.sandbox.clients[cluster].DiscoveryV1().EndpointSlices(n.settings.Name).List(n.t.Context(), metav1.ListOptions{})
@@ -146,7 +144,7 @@ func (n *named) truth(cluster string) map[string]string {
 	return out
 }
 
-// truths are those of all clusters, and of the names that gather them.
+// truths returns the replica records of all clusters, and the aggregate records of clusters and regions.
 func (n *named) truths() map[string]string {
 	n.t.Helper()
 	out := map[string]string{}

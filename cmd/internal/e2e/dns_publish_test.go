@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/dns/matrix"
 )
 
-// A deployment whose one name server is a BIND that is written to: installed, verified, mended, followed.
+// The deployment's only DNS server is a BIND primary, which quorate updates.
 func TestNamesInBIND(t *testing.T) {
 	t.Parallel()
 	n := newNamed(t, sandbox(t, "gate-on"), "bind", 4)
@@ -40,7 +40,7 @@ func TestNamesInBIND(t *testing.T) {
 	n.podsComeBack()
 }
 
-// verified: every name is right at BIND; one that another hand takes out is named.
+// verified checks that `dns verify` passes, and that it reports records that were deleted externally.
 func (n *named) verified() {
 	n.t.Helper()
 	asked := n.matrix(0)
@@ -49,7 +49,7 @@ func (n *named) verified() {
 			n.t.Errorf("expected only BIND to be queried for the records of %s: %+v", column, asked.Rows)
 		}
 	}
-	// The sandbox's containers have no programs: each cluster is asked, and that it cannot tell is a hole.
+	// The sandbox's containers have no lookup tool, so the check from each cluster is reported as a failure.
 	rows := n.matrix(1, "--from-clusters").Rows
 	for _, cluster := range clusterNames {
 		if !slices.ContainsFunc(rows, func(r matrix.Row) bool {
@@ -73,7 +73,6 @@ func (n *named) verified() {
 	}
 }
 
-// matrix is what `dns verify` finds.
 func (n *named) matrix(code int, args ...string) matrix.Document {
 	n.t.Helper()
 	var doc matrix.Document
@@ -81,7 +80,7 @@ func (n *named) matrix(code int, args ...string) matrix.Document {
 	return doc
 }
 
-// mended: a plan shows what is wrong in the zone, changes nothing, and apply makes it right.
+// mended checks that `dns plan` shows wrong records without changing the zone, and that `dns apply` fixes them.
 func (n *named) mended() {
 	n.t.Helper()
 	n.nsupdate("update delete "+n.replica("euw1", 0)+" A", "update add "+n.replica("euw1", 0)+" 60 A 192.0.2.1")
@@ -102,7 +101,7 @@ func (n *named) mended() {
 	n.judge(n.truths(), []string{n.primary.Address})
 }
 
-// muted: a server that takes the connection and never answers is named after a while; standard output is left to the plan.
+// muted uses a server that accepts connections but never responds. It must be named after a delay, and no plan may be printed meanwhile.
 func (n *named) muted() {
 	n.t.Helper()
 	mute, err := net.Listen("tcp", "127.0.0.1:0")
@@ -126,7 +125,7 @@ func (n *named) muted() {
 	n.write(func(s *settings) { s.Publish = publish })
 }
 
-// approved: what was shown and approved is done, unless something else would be done by then.
+// approved checks that `dns apply` fails if the plan has changed by the time it is approved.
 func (n *named) approved() {
 	n.t.Helper()
 	first, second := n.replica("use1", 0), n.replica("euw1", 1)
@@ -146,7 +145,7 @@ func (n *named) approved() {
 	n.judge(n.truths(), []string{n.primary.Address})
 }
 
-// capped: a topology that lost most replicas of a cluster deletes no names by itself.
+// capped removes most replicas of a cluster, and checks that deleting their records requires --allow-deletes.
 func (n *named) capped() {
 	n.t.Helper()
 	n.write(func(s *settings) { s.Replicas["euw1"] = 15 })
@@ -182,7 +181,7 @@ func (n *named) capped() {
 	n.judge(n.truths(), []string{n.primary.Address})
 }
 
-// blindOfOne: the names of a cluster that does not answer stay, those of the others are mended.
+// blindOfOne also checks that the records of the reachable clusters are still repaired.
 func (n *named) blindOfOne() {
 	n.t.Helper()
 	config, err := clientcmd.LoadFromFile(n.sandbox.kubeconfig)
@@ -213,7 +212,7 @@ func (n *named) blindOfOne() {
 	n.expect(0, "dns", "plan", "--detailed-exitcode")
 }
 
-// podsComeBack: true pods are deleted, and the controllers' new ones are answered, by a name server of our own and by BIND.
+// podsComeBack deletes real pods, and checks that both `dns serve` and BIND return the addresses of their replacements.
 func (n *named) podsComeBack() {
 	n.t.Helper()
 	both := n.followers()
@@ -235,7 +234,7 @@ func (n *named) podsComeBack() {
 	n.judge(n.truths(), addresses)
 }
 
-// deleted deletes one pod and measures from the event of its follower's address on.
+// deleted measures from the EndpointSlice event that carries the new pod's address.
 func (n *named) deleted(cluster string, ordinal int, both []follower) {
 	n.t.Helper()
 	name := n.replica(cluster, ordinal)
@@ -260,13 +259,13 @@ func (n *named) deleted(cluster string, ordinal int, both []follower) {
 	}
 }
 
-// addressSeen is that a name has an address, as a watch told.
+// addressSeen is a replica's address and the time at which a watch delivered it.
 type addressSeen struct {
 	when    time.Time
 	address string
 }
 
-// addressesSeen are the addresses of a replica, from EndpointSlice events, until the test ends.
+// addressesSeen streams a replica's addresses from EndpointSlice events until the test finishes.
 func (n *named) addressesSeen(cluster, name string) <-chan addressSeen {
 	n.t.Helper()
 	stream, err := n.sandbox.clients[cluster].DiscoveryV1().EndpointSlices(n.settings.Name).Watch(n.t.Context(), metav1.ListOptions{})
@@ -292,7 +291,7 @@ func (n *named) addressesSeen(cluster, name string) <-chan addressSeen {
 	return out
 }
 
-// timed measures until all answer with what was seen.
+// timed records how long each server takes to return the event's address.
 func (n *named) timed(e addressSeen, name string, all []follower) {
 	n.t.Helper()
 	for _, f := range all {

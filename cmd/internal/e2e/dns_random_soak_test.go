@@ -17,16 +17,16 @@ import (
 
 const eventsAtLeast = 1000
 
-// happens lets one thing happen in the cluster, at random, and returns how often an EndpointSlice was written.
+// happens makes one random change to a pod, and returns the number of EndpointSlice writes.
 func (p *played) happens(r *rand.Rand) int {
 	ordinal := r.IntN(len(p.pods))
 	pod := &p.pods[ordinal]
 	switch kind := r.IntN(10); {
-	case kind == 0: // the pod goes, and nobody follows yet
+	case kind == 0: // the pod is deleted and not replaced yet
 		pod.address = ""
-	case kind == 1: // it is ready no more, or again: peers must find it all the same
+	case kind == 1: // readiness flips; peers must still resolve the pod
 		pod.unready = !pod.unready
-	case kind <= 3 && pod.address != "": // its follower is there before it has ended
+	case kind <= 3 && pod.address != "": // the replacement appears while the old pod is terminating
 		ends, terminating := p.endpoint(ordinal), true
 		ends.Conditions = discoveryv1.EndpointConditions{Terminating: &terminating}
 		p.ending = &ends
@@ -41,7 +41,7 @@ func (p *played) happens(r *rand.Rand) int {
 	return 1
 }
 
-// settles ends what is under way: every replica has one pod.
+// settles gives every replica exactly one pod.
 func (p *played) settles() {
 	p.ending = nil
 	for ordinal := range p.pods {
@@ -54,8 +54,8 @@ func (p *played) settles() {
 	}
 }
 
-// Over a thousand events of three clusters whose API servers are stopped and started in turn: in the end no record
-// is lost and none invented, and meanwhile those of the stopped cluster stay.
+// More than a thousand random events occur while the API servers are stopped and started in turn. The records of a stopped cluster are
+// preserved, and in the end no record is missing or spurious.
 func TestNamesThroughOutages(t *testing.T) {
 	h := sandbox(t, "stopped")
 	t.Parallel()
@@ -84,7 +84,7 @@ func TestNamesThroughOutages(t *testing.T) {
 	n.goesAway(clusters["use1"], addresses)
 }
 
-// storm lets things happen in the clusters that are not held, until it is over and they were enough.
+// storm changes the clusters that are not locked, until stop is set and minEndpointEvents is reached.
 func (n *named) storm(clusters map[string]*played, r *rand.Rand, over *atomic.Bool) int {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -99,7 +99,7 @@ func (n *named) storm(clusters map[string]*played, r *rand.Rand, over *atomic.Bo
 	return events
 }
 
-// outage stops a cluster's API server for a while: what was known of it stays.
+// outage stops a cluster's API server for a while, and checks that its last known records are still served.
 func (n *named) outage(p *played, addresses []string) {
 	n.t.Helper()
 	p.Lock()
@@ -112,7 +112,7 @@ func (n *named) outage(p *played, addresses []string) {
 	if lost := stays(); lost != "" {
 		n.t.Errorf("while %s is stopped: %s", p.cluster, lost)
 	}
-	time.Sleep(time.Second) // nothing may happen to its names, and that has no event
+	time.Sleep(time.Second) // the absence of changes produces no event to wait for
 	if lost := stays(); lost != "" {
 		n.t.Errorf("while %s is stopped: %s", p.cluster, lost)
 	}
@@ -124,13 +124,13 @@ func (n *named) outage(p *played, addresses []string) {
 		}
 		return ""
 	})
-	for ordinal := range p.pods { // it comes back with other addresses
+	for ordinal := range p.pods { // the cluster returns with new addresses
 		p.moves(ordinal)
 	}
 }
 
-// goesAway: a replica whose pod is away has no address at the name server that knows so, and keeps the last one in the zone that
-// is written to, where a negative answer might live long.
+// goesAway checks that `dns serve` returns no address for a replica without a pod. The external zone keeps the last address, because a
+// negative answer from it might be cached for a long time.
 func (n *named) goesAway(p *played, addresses []string) {
 	n.t.Helper()
 	last, name := p.pods[0].address, n.replica(p.cluster, 0)

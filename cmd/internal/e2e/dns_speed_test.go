@@ -22,14 +22,13 @@ import (
 )
 
 const (
-	changesMeasured = 300 // of all clusters together
+	changesMeasured = 300 // across all clusters
 	serveAim        = 50 * time.Millisecond
 	syncAim         = 300 * time.Millisecond
-	// looseness is by how much an aim may be missed before the test fails: other tests run beside it.
+	// looseness allows for the load of the tests that run in parallel.
 	looseness = 10
 )
 
-// figures are how long changes took.
 type figures struct {
 	mu    sync.Mutex
 	took  []time.Duration
@@ -44,8 +43,8 @@ func (f *figures) add(d time.Duration) {
 	f.took = append(f.took, max(d, 0))
 }
 
-// report says the figures in the log and in the file that QUORATE_FIGURES names, and holds the median to the aim,
-// loosely.
+// report writes the percentiles to the log and to the file named by QUORATE_FIGURES. It fails the test if the median exceeds the target
+// times latencyToleranceFactor.
 func (f *figures) report() {
 	f.tests.Helper()
 	if len(f.took) == 0 {
@@ -73,7 +72,7 @@ func (f *figures) report() {
 	}
 }
 
-// seen tells when each version of a cluster's EndpointSlices came by its watch.
+// seen records when a watch delivered each resourceVersion of a cluster's EndpointSlices.
 type seen struct {
 	mu    sync.Mutex
 	times map[string]time.Time
@@ -99,7 +98,7 @@ func (n *named) watches(cluster string) *seen {
 	return s
 }
 
-// at is when a version came, which it did or will at once.
+// at waits until the watch has delivered a resourceVersion, and returns when that happened.
 func (s *seen) at(t *testing.T, version string) (when time.Time) {
 	t.Helper()
 	deadline := time.Now().Add(patience)
@@ -115,7 +114,7 @@ func (s *seen) at(t *testing.T, version string) (when time.Time) {
 	return when
 }
 
-// answered waits until a server answers a name with an address alone, and tells when.
+// answered waits until a server resolves name to exactly this address, and returns the time.
 func answered(ctx context.Context, server, name, address string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -133,7 +132,7 @@ func answered(ctx context.Context, server, name, address string) (time.Time, err
 	}
 }
 
-// follower is a server that follows the clusters, and what it needed for that.
+// follower is a DNS server and its propagation latencies.
 type follower struct {
 	address string
 	*figures
@@ -149,8 +148,7 @@ func (n *named) followers() []follower {
 	}
 }
 
-// How fast a changed address is answered rightly, counted from its EndpointSlice event, by the name server of our own and by
-// a BIND that is written to.
+// Latency is measured from the EndpointSlice event to the first correct answer, both for `dns serve` and for BIND behind `dns sync`.
 func TestNamesFollowFast(t *testing.T) {
 	t.Parallel()
 	n := newNamed(t, sandbox(t, "gate-on"), "fast", 6)
@@ -174,7 +172,7 @@ func TestNamesFollowFast(t *testing.T) {
 	}
 }
 
-// measure waits until all answer rightly.
+// measure records how long each server takes to return the new address.
 func (n *named) measure(events *seen, version, name, address string, all []follower) {
 	var group sync.WaitGroup
 	for _, f := range all {
@@ -184,13 +182,13 @@ func (n *named) measure(events *seen, version, name, address string, all []follo
 				n.t.Error(err)
 				return
 			}
-			f.add(right.Sub(events.at(n.t, version))) // below zero where the answer was there before our own watch told of it
+			f.add(right.Sub(events.at(n.t, version))) // negative if the server answered before the test's own watch saw the event
 		})
 	}
 	group.Wait()
 }
 
-// differs compares what servers answer with what they should.
+// differs describes how the servers' answers differ from want. It returns "" if they match.
 func (n *named) differs(want map[string]string, addresses ...string) string {
 	n.t.Helper()
 	var out []string
@@ -210,8 +208,8 @@ func (n *named) differs(want map[string]string, addresses ...string) string {
 	return strings.Join(out, "\n")
 }
 
-// Two writers without an election, of which each believes to be alone: every address is written once, none
-// comes back, and afterwards nothing moves.
+// Two `dns sync` processes run without leader election. Each address is written once, no stale address returns, and the zone is stable
+// afterwards.
 func TestTwoWriters(t *testing.T) {
 	t.Parallel()
 	n := newNamed(t, sandbox(t, "gate-on"), "writers", 4)
@@ -221,7 +219,7 @@ func TestTwoWriters(t *testing.T) {
 	right := func() string { return n.differs(n.truths(), n.primary.Address) }
 	eventually(t, "DNS records", right)
 	before := n.serial()
-	const changes = 40 // of each cluster
+	const changes = 40 // per cluster
 	var group sync.WaitGroup
 	for _, p := range clusters {
 		group.Go(func() {
@@ -236,12 +234,12 @@ func TestTwoWriters(t *testing.T) {
 	group.Wait()
 	eventually(t, "DNS records after all changes", right)
 	after := n.serial()
-	// A change concerns a replica, its cluster, its region and at most five seeds: one message each at worst.
+	// A change affects a replica, its cluster, its region and at most five seeds, with at most one update message each.
 	if moved, most := after-before, uint32(len(clusters)*changes*8); moved > most {
 		t.Errorf("the serial increased by %d; for %d changes, want at most %d", moved, len(clusters)*changes, most)
 	}
 	t.Logf("the serial moved by %d for %d changes", after-before, len(clusters)*changes)
-	time.Sleep(2 * time.Second) // nothing may happen, and that has no event
+	time.Sleep(2 * time.Second) // the absence of changes produces no event to wait for
 	if rest := n.serial(); rest != after {
 		t.Errorf("the serial moved from %d to %d although nothing changed: the writers undo each other", after, rest)
 	}
@@ -257,7 +255,7 @@ func (n *named) serial() uint32 {
 	return serial
 }
 
-// writtenOnce reads BIND's journal: no replica's name came to an address twice.
+// writtenOnce checks in BIND's journal that no replica record was added twice with the same address.
 func (n *named) writtenOnce() {
 	n.t.Helper()
 	cmd := exec.CommandContext(n.t.Context(), "named-journalprint", "zone0.jnl")

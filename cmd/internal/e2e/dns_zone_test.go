@@ -15,13 +15,13 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// named is a deployment whose names go into a real primary.
+// named is a deployment whose DNS records are published to a real BIND primary.
 type named struct {
 	*bank
 	primary *servers.Primary
 }
 
-// newNamed starts a BIND with an empty zone, and names it in the topology as the one publisher.
+// newNamed starts BIND with an empty zone, and makes it the topology's only publisher.
 func newNamed(t *testing.T, h *sandboxHandle, name string, replicas int) *named {
 	t.Helper()
 	servers.Needed(t)
@@ -36,23 +36,20 @@ func newNamed(t *testing.T, h *sandboxHandle, name string, replicas int) *named 
 	return n
 }
 
-// publishing is the list of publishers with that primary alone, whose key is in a file.
+// publishing returns the value of spec.dns.publish for one primary server and its TSIG key file.
 func publishing(p *servers.Primary, keyFile string) string {
 	return fmt.Sprintf("[{rfc2136: {server: %q, keyName: %q, keyFile: %q}}]", p.Address, p.Key.Name, keyFile)
 }
 
 func (n *named) zone() string { return n.settings.Name + ".db.example.com." }
 
-// replica is the name of one replica.
 func (n *named) replica(cluster string, ordinal int) string {
 	return fmt.Sprintf("%s-%d.%s.%s", n.settings.Name, ordinal, cluster, n.zone())
 }
 
-// regionOf has the region's name of each cluster of the topology.
 var regionOf = map[string]string{"usw1": "us-west1", "use1": "us-east1", "euw1": "europe-west1"}
 
-// listed transfers the zone from the primary: the values of each name's A records, and of the others but for those of the zone
-// itself and of ownership.
+// listed returns the A records and the other records of the primary's zone by name. It omits SOA, NS, TSIG and the TXT ownership records.
 func (n *named) listed() (addresses, others map[string][]string) {
 	n.t.Helper()
 	host, port, _ := strings.Cut(n.primary.Address, ":")
@@ -78,7 +75,7 @@ func (n *named) listed() (addresses, others map[string][]string) {
 	return addresses, others
 }
 
-// told is what a server answers for a name: its addresses, sorted, separated by blanks.
+// told returns the addresses that a server has for a name, sorted and separated by spaces.
 func told(ctx context.Context, address, name string) (string, error) {
 	answer, err := query.Client{}.LookupAddresses(ctx, address, name)
 	if err != nil {
@@ -92,7 +89,6 @@ func told(ctx context.Context, address, name string) (string, error) {
 	return strings.Join(out, " "), nil
 }
 
-// seeds are the names of the seeds, which point at some replica each.
 func (n *named) seeds() []string {
 	var out []string
 	for i := range 5 {
@@ -113,7 +109,7 @@ func (n *named) nsupdate(lines ...string) {
 	}
 }
 
-// follow runs `quorate dns sync` until the test ends.
+// follow runs `quorate dns sync` until the test finishes.
 func (n *named) follow(args ...string) running {
 	n.t.Helper()
 	run := n.start(append([]string{"dns", "sync"}, args...)...)
@@ -121,11 +117,10 @@ func (n *named) follow(args ...string) running {
 	return run
 }
 
-// patience bounds a wait on a condition. It ends a test that would hang, and measures nothing: a busy machine may need
-// ten times as long as an idle one.
+// patience only keeps a test from hanging. It is generous because a busy machine can be ten times slower than an idle one.
 const patience = 3 * time.Minute
 
-// eventually waits until nothing is wrong any more.
+// eventually polls check until it returns "", and fails the test after waitTimeout.
 func eventually(t *testing.T, what string, wrong func() string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -143,7 +138,7 @@ func eventually(t *testing.T, what string, wrong func() string) {
 	}
 }
 
-// differences between two tables of names, a line each.
+// differences returns one line for each name whose addresses differ.
 func differences(want, got map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {
@@ -159,7 +154,7 @@ func differences(want, got map[string]string) string {
 	return strings.Join(out, "\n")
 }
 
-// judge holds the whole zone against the truth: nothing else is in it.
+// judge checks that the zone contains the wanted records, valid seed and SRV records, and nothing else.
 func (n *named) judge(want map[string]string, addresses []string) {
 	n.t.Helper()
 	listed, others := n.listed()
@@ -192,7 +187,6 @@ func (n *named) judge(want map[string]string, addresses []string) {
 	}
 }
 
-// isReplica tells whether an address is that of a single replica.
 func isReplica(want map[string]string, deployment, address string) bool {
 	for name, value := range want {
 		if strings.HasPrefix(name, deployment+"-") && value == address {

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A network that enforces no policies is noticed before any replica is restarted.
+// The drill must fail before it restarts a replica.
 func TestDrillWithoutEffect(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "unguarded")
@@ -33,12 +33,12 @@ func TestDrillWithoutEffect(t *testing.T) {
 	before := running()
 	b.expect(1, "drill", "run", "partition", "--lose", "us-east1", "--duration", "10s", "--observe", "0s", "--auto-approve")
 	assert.DeepEqual(t, running(), before)
-	b.apply() // it owes a look at the database
+	b.apply() // runs the pending database health check
 	b.expectEmpty()
 }
 
-// Killed, a drill leaves what it broke to the clusters, or to whoever reverts it, and what it wrote to the next one.
-// Interrupted, it mends that itself.
+// After a killed drill, the clusters or `drill revert` remove the failure, and the next drill deletes the test rows. An interrupted drill
+// reverts the failure itself.
 func TestDrillEndsEarly(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "reverted")
@@ -58,7 +58,7 @@ func TestDrillEndsEarly(t *testing.T) {
 	assert.Assert(t, left())
 	b.expect(0, "drill", "revert")
 	assert.Assert(t, !left())
-	b.apply() // it owes a look at the database
+	b.apply() // runs the pending database health check
 
 	sql := func(statement string) string {
 		return b.sandbox.kubectl(t, "", "--context", "usw1", "-n", "reverted", "exec", "reverted-0", "--", "cockroach", "sql", "--insecure",

@@ -20,11 +20,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// drills are those of a bank, on clusters that enforce NetworkPolicies.
+// drills runs drills against a deployment whose clusters enforce NetworkPolicies.
 type drills struct {
 	*bank
-	shop   *httptest.Server // is asked all the time
-	closed atomic.Int64     // until when it answers nobody, in nanoseconds since 1970
+	shop   *httptest.Server // an application that the drill probes continuously
+	closed atomic.Int64     // probeTarget returns 503 until this Unix time in nanoseconds
 }
 
 func newDrills(b *bank) *drills {
@@ -38,7 +38,7 @@ func newDrills(b *bank) *drills {
 	return d
 }
 
-// runs a drill. Once something is lost, it does what the test says.
+// runs runs a drill, calls onInjected once the failure is injected, and checks the exit code.
 func (d *drills) runs(code int, struck func(running), args ...string) {
 	d.t.Helper()
 	run := d.start(append([]string{"drill", "run", "--auto-approve", "--observe", "1s", "--write", "--probe", d.shop.URL}, args...)...)
@@ -53,7 +53,7 @@ func (d *drills) runs(code int, struck func(running), args ...string) {
 	}
 }
 
-// ended holds what the clusters remember of the last drill.
+// ended checks the verdict that the clusters recorded for the last drill, and that no writes were lost.
 func (d *drills) ended(verdict drill.Verdict) {
 	d.t.Helper()
 	var told struct{ Drills []regions.DrillRecord }
@@ -63,25 +63,25 @@ func (d *drills) ended(verdict drill.Verdict) {
 	assert.Assert(d.t, verdict == drill.Aborted || lost != nil && *lost == 0, "%+v", told.Drills[0])
 }
 
-// Each drill passes, fails since the shop is closed for longer than is aimed at, and ends early when somebody
-// interrupts it. All is as before after it.
+// Each drill runs three times: it passes, it fails because the probe target exceeds the recovery time, and it is aborted by an interrupt.
+// The deployment returns to steady state afterwards.
 func TestDrill(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "drilled")
-	b.expect(12, "drill", "run", "region-loss", "--lose", "us-east1", "--dry-run") // nothing is there yet
+	b.expect(12, "drill", "run", "region-loss", "--lose", "us-east1", "--dry-run") // nothing is installed yet
 	b.apply()
 	b.expect(10, "drill", "run", "region-loss", "--lose", "mars", "--dry-run")
-	b.expect(12, "drill", "run", "partition", "--lose", "us-east1", "--dry-run") // nobody knows which addresses the pods have
+	b.expect(12, "drill", "run", "partition", "--lose", "us-east1", "--dry-run") // the pod CIDRs are unknown
 	b.write(func(s *settings) { s.PodRanges = true })
 	b.countsVoters("drill", "run", "partition", "--lose", "us-east1")
 	printed := b.grant("drill", "rights-drill")
-	operator := *b // has exactly the rights that are printed
+	operator := *b // has exactly the printed permissions
 	var record *recorder
 	operator.sandbox, record = b.sandbox.as(t, "rights-drill")
 
 	seen := filepath.Join(t.TempDir(), "drill.json")
 	all := [][]string{
-		// Long enough that it has to be renewed.
+		// The duration is long enough that the injected failure must be renewed.
 		{"region-loss", "--lose", "us-east1", "--duration", "22s", "--probe", "pod:cockroach version", "--report", seen},
 		{"zone-loss", "--lose", "us-east1-a", "--lasts", "10s"}, // the alias of --duration
 		{"replica-loss", "--lose", "use1/drilled-0"},
@@ -91,12 +91,12 @@ func TestDrill(t *testing.T) {
 		{"failover-failback", "--lose", "us-east1", "--duration", "10s"},
 	}
 	if !variants.All {
-		all = all[:1] // the tests with real containers have most of the others
+		all = all[:1] // the container tests cover most of the others
 	}
 	for _, args := range all {
 		who := &operator
 		if args[0] == "failover-failback" {
-			who = b // it needs the rights of an apply
+			who = b // needs the permissions of apply
 		}
 		d := newDrills(who)
 		d.runs(0, func(running) {}, args...)
@@ -106,17 +106,17 @@ func TestDrill(t *testing.T) {
 		d.ended(drill.Failed)
 		d.runs(14, func(r running) { assert.NilError(t, r.Signal(syscall.SIGINT)) }, args...)
 		d.ended(drill.Aborted)
-		b.apply() // it owes a look at the database
+		b.apply() // runs the pending database health check
 		b.expectSettled()
 	}
 	var whole report.Report
 	text, err := os.ReadFile(seen)
 	assert.NilError(t, err)
 	assert.NilError(t, json.Unmarshal(text, &whole))
-	assert.Equal(t, len(whole.Drill.Accounts), 5) // of both regions that stay, the database and the command, and the shop
+	assert.Equal(t, len(whole.Drill.Accounts), 5) // the database and the command in both surviving regions, and the probe target
 	var told struct{ Trends []drill.Trend }
 	b.document(&told, 0, "drill", "report")
-	assert.Equal(t, len(told.Trends), len(all)) // one of each, the latest first
+	assert.Equal(t, len(told.Trends), len(all)) // one per kind of drill, latest first
 	first := told.Trends[len(all)-1]
 	assert.Equal(t, first.Drill, "region-loss")
 	assert.Equal(t, first.Passed, 1)

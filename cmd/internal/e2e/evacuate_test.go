@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// left counts the pods and the volumes of a cluster.
 func (b *bank) left(cluster string) (pods, claims int) {
 	b.t.Helper()
 	core := b.sandbox.clients[cluster].CoreV1()
@@ -39,7 +38,7 @@ func (b *bank) expectEvacuated(cluster string) {
 	}
 }
 
-// A region is emptied in good order, also after a kill. Until it is restored no command brings its replicas back.
+// An evacuation resumes after being killed. No command restarts the region's replicas until it is restored.
 func TestEvacuate(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "emptied")

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// While a replica of one region is updated, none of another one is evicted; after the run it is.
+// While a replica in one region is updated, evictions in another region are denied. They succeed after the run.
 func TestEvictionDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "evicted")
@@ -28,7 +28,7 @@ func TestEvictionDuringAnUpgrade(t *testing.T) {
 	}
 	b.await("the eviction in euw1", func(context.Context) (bool, error) {
 		err := b.evict("euw1", "evicted-0")
-		if apierrors.IsTooManyRequests(err) { // the controller has yet to count anew
+		if apierrors.IsTooManyRequests(err) { // the disruption controller has not updated the PDB status yet
 			return false, nil
 		}
 		return true, err
@@ -38,7 +38,7 @@ func TestEvictionDuringAnUpgrade(t *testing.T) {
 	b.expectEmpty()
 }
 
-// evict asks for a pod's eviction, as `kubectl drain` does.
+// evict uses the Eviction API, as `kubectl drain` does.
 func (b *bank) evict(cluster, pod string) error {
 	b.t.Helper()
 	return b.sandbox.clients[cluster].PolicyV1().Evictions(b.settings.Name).Evict(b.t.Context(), &policyv1.Eviction{

@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// A broken image stops the run after exactly one replica, and a good one recovers.
 func TestBrokenImage(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "broken")
@@ -39,7 +38,6 @@ func TestBrokenImage(t *testing.T) {
 	b.expectEmpty()
 }
 
-// Going back to the former image instead restarts only the one replica that had left it.
 func TestBackToTheFormerImage(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "former")
@@ -58,7 +56,6 @@ func TestBackToTheFormerImage(t *testing.T) {
 	b.expectEmpty()
 }
 
-// A replica deleted by hand in another region makes an upgrade wait.
 func TestDeletedByHand(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "byhand")
@@ -81,7 +78,7 @@ func TestDeletedByHand(t *testing.T) {
 	b.expectSettled()
 }
 
-// The first interrupt stops after the current step; the same command goes on.
+// The first interrupt stops the run after the current step, and the same command resumes it.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "stopped")
@@ -103,8 +100,7 @@ func TestInterrupted(t *testing.T) {
 	b.expectEmpty()
 }
 
-// A first installation with a broken image is corrected by another apply, also when
-// the first correction was none.
+// Another apply fixes an installation with a broken image, even if the first fix was broken too.
 func TestCorrectedInstallation(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "fixed")

@@ -28,7 +28,7 @@ func ready(doc statusDocument) int {
 	return n
 }
 
-// Two applies at once: one proceeds, the other says who holds the lock and exits 11.
+// Of two concurrent applies, one proceeds. The other names the lock holder and exits 11.
 func TestTwoApplies(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "twice")
@@ -51,7 +51,7 @@ func TestTwoApplies(t *testing.T) {
 	b.expectSettled()
 }
 
-// lockedBy is the run that holds the lock of every cluster.
+// lockedBy returns the run that holds the lock in every cluster.
 func (b *bank) lockedBy() string {
 	b.t.Helper()
 	var lock struct {
@@ -68,8 +68,7 @@ func (b *bank) lockedBy() string {
 	return lock.Clusters[0].Run
 }
 
-// kill -9 in the middle of an upgrade by a saved plan; the same plan is accepted again, waits the
-// lock out, says so, and ends well.
+// An upgrade from a saved plan is killed with SIGKILL. After an unlock, the same plan is accepted again and completes.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "killed")
@@ -85,9 +84,9 @@ func TestKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	run.Wait()
-	b.history("dead", "done") // at once, though its Leases have not expired
+	b.history("dead", "done") // reported immediately, although its Leases have not expired
 	dead := b.lockedBy()
-	b.expect(0, "unlock", dead, "--state-dir", t.TempDir()) // as from another machine
+	b.expect(0, "unlock", dead, "--state-dir", t.TempDir()) // as if from another machine
 	b.expect(10, "unlock", dead)
 	r := b.expect(0, "apply", file)
 	if !strings.Contains(r.stderr, file) {
@@ -107,7 +106,7 @@ func TestKilled(t *testing.T) {
 	b.expectEmpty()
 }
 
-// history is the runs on record, newest first, which must be in these states.
+// history checks the states of the recorded runs, newest first, and returns the runs.
 func (b *bank) history(states ...string) []view.Run {
 	b.t.Helper()
 	var told view.History
@@ -122,8 +121,8 @@ func (b *bank) history(states ...string) []view.Run {
 	return told.Runs
 }
 
-// tellsOfTheDead: the clusters know of a run that was killed as a step began, at least the last replica that it took down, and that the
-// next one ended what it had begun.
+// tellsOfTheDead checks the history of a run that was killed as step began. It must name that step or the last update that the run wrote,
+// and the next run must have finished.
 func (b *bank) tellsOfTheDead(step string) {
 	b.t.Helper()
 	dead, taken := b.history("done", "dead", "done")[1], ""
@@ -137,7 +136,6 @@ func (b *bank) tellsOfTheDead(step string) {
 	}
 }
 
-// waitReachable waits until every cluster answers and every replica is ready.
 func (b *bank) waitReachable() {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)

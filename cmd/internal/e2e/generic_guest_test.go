@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// guest is a deployment of a bundle.
+// guest deploys an upstream example with the generic profile.
 type guest struct {
 	*bank
 	bundle bundle
@@ -41,7 +41,7 @@ spec:
     - {name: europe-west1, clusters: [{name: euw1, pools: { {{.Pool}}: {{.Replicas.euw1}} }}]}
 `
 
-// newGuest puts the bundle's manifests into a base directory, untouched, beside a kustomization that lists them.
+// newGuest copies the example's manifests unchanged into a kustomize base.
 func newGuest(t *testing.T, b bundle, module string) *guest {
 	t.Helper()
 	g := &guest{bundle: b, bank: &bank{t: t, sandbox: sandbox(t, "gate-on"), dir: t.TempDir(), settings: settings{
@@ -73,7 +73,7 @@ func (g *guest) put(name string, text []byte) {
 	}
 }
 
-// kustomization lists the manifests and changes them.
+// kustomization lists all manifests of the base, and appends change.
 func (g *guest) kustomization(change string) {
 	g.t.Helper()
 	files, err := filepath.Glob(filepath.Join(g.dir, "base", "*.yaml"))
@@ -89,7 +89,6 @@ func (g *guest) kustomization(change string) {
 	g.put("kustomization.yaml", []byte(text+change))
 }
 
-// write changes the topology file.
 func (g *guest) write(change func(*settings)) {
 	g.t.Helper()
 	change(&g.settings)
@@ -106,7 +105,6 @@ func (g *guest) write(change func(*settings)) {
 	}
 }
 
-// replicas are all of them, in the order in which an update takes them.
 func (g *guest) replicas() []string {
 	var out []string
 	for _, cluster := range clusterNames {
@@ -117,7 +115,7 @@ func (g *guest) replicas() []string {
 	return out
 }
 
-// quiet waits until no pod of the namespace comes or goes: those of Deployments are nobody's step.
+// quiet includes the pods of Deployments, for which no step waits.
 func (g *guest) quiet() {
 	g.t.Helper()
 	err := wait.PollUntilContextTimeout(g.t.Context(), 100*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {

@@ -15,16 +15,16 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// bundle is a StatefulSet with what belongs to it, as Kubernetes' own end-to-end tests ship it: manifests
-// that were written long before, by others, for one cluster.
+// bundle is a StatefulSet and its related objects from the end-to-end tests of Kubernetes. These manifests were written for one cluster,
+// without quorate in mind.
 type bundle struct {
 	name, pool, model string
-	image             string         // spec.image without the tag, empty where the manifests keep theirs
-	tag               string         // that runs at first
-	first, then       map[string]int // replicas
-	// update is the change that is rolled out: of the base, and the tag that runs afterwards.
+	image             string         // spec.image without the tag; empty: use the image in the manifests
+	tag               string         // the initial image tag
+	first, then       map[string]int // by cluster
+	// update is the kustomization change to roll out, and updatedTag is the image tag that runs afterwards.
 	update, tagAfter string
-	// holds are further kinds in the manifests, which must be put up and left alone.
+	// holds lists other kinds in the manifests, which must be created and then left unchanged.
 	holds []string
 }
 
@@ -54,7 +54,6 @@ var bundles = []bundle{
 	},
 }
 
-// TestGeneric: profile generic over the StatefulSets of k8s.io/kubernetes, read from the module.
 func TestGeneric(t *testing.T) {
 	t.Parallel()
 	module := kubernetesModule(t)
@@ -73,7 +72,7 @@ func TestGeneric(t *testing.T) {
 	}
 }
 
-// kubernetesModule is where the sandbox's module has k8s.io/kubernetes.
+// kubernetesModule returns the directory of the k8s.io/kubernetes version that the sandbox module requires.
 func kubernetesModule(t *testing.T) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", "k8s.io/kubernetes")
@@ -90,7 +89,7 @@ func kubernetesModule(t *testing.T) string {
 	return module.Dir
 }
 
-// installs: all that the manifests hold is there, the replicas are named, and nothing is left to do.
+// installs checks that all objects in the manifests are created, the replicas have DNS records, and the plan is then empty.
 func (g *guest) installs() {
 	g.t.Helper()
 	g.expect(0, "validate")
@@ -110,12 +109,11 @@ func (g *guest) installs() {
 	g.expectEmpty()
 }
 
-// ordered: some cluster starts several replicas one after the other.
 func (g *guest) ordered() bool {
 	return slices.Max(slices.Collect(maps.Values(g.settings.Replicas))) > 1
 }
 
-// scalesOut: replicas are added, none restarts.
+// scalesOut checks that adding replicas restarts none of the existing ones.
 func (g *guest) scalesOut() {
 	g.t.Helper()
 	g.quiet()
@@ -135,7 +133,7 @@ func (g *guest) scalesOut() {
 	g.expectEmpty()
 }
 
-// updates: one replica at a time over all clusters, and the plan says why.
+// updates checks that replicas are updated one at a time across all clusters.
 func (g *guest) updates() {
 	g.t.Helper()
 	g.quiet()

@@ -16,9 +16,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// gh plays GitHub's command as far as the workflow uses it, by its manual: the pull request has one comment of this
-// workflow at most, which is a file, and so is an artifact. Which commit was merged says the file `merged`. A run has
-// the number of its commit. Without a number, the newest artifact of all runs comes.
+// gh implements the `gh` commands that the workflow uses, following its manual. The pull request has at most one comment from the
+// workflow. That comment and the artifacts are files, and the file `merged` names the merged commit. A run's ID is its commit. Without a
+// run ID, the newest artifact of any run is downloaded.
 const gh = `case "$*" in
 "api --paginate repos/$GITHUB_REPOSITORY/issues/7/comments --jq "*) [ ! -e "$GITHUB/comment" ] || echo 1 ;;
 "api --silent --method POST repos/$GITHUB_REPOSITORY/issues/7/comments --field body=@"*) [ ! -e "$GITHUB/comment" ] && cp "${7#body=@}" "$GITHUB/comment" ;;
@@ -29,15 +29,15 @@ const gh = `case "$*" in
 *) exit 1 ;;
 esac`
 
-// pipeline runs a workflow as GitHub does, other than its actions: what they do is played.
+// pipeline runs the scripts of a GitHub Actions workflow, and simulates its actions.
 type pipeline struct {
 	t      *testing.T
-	dir    string // what is checked out
-	github string // what GitHub knows, and the programs
-	temp   string // the runner's directory for files of a job; what a former job left is there
-	commit string // the last one of the pull request, or its name
+	dir    string
+	github string // the fake GitHub's state and executables
+	temp   string // RUNNER_TEMP; keeps the files of earlier jobs
+	commit string // identifies the head commit of the pull request
 	env    []string
-	// expressions are what GitHub puts in the place of ${{ … }}.
+	// expressions holds the values of ${{ … }} expressions.
 	expressions map[string]string
 	jobs        map[string]struct{ Steps []pipelineStep }
 }
@@ -75,7 +75,7 @@ func (p *pipeline) git(args ...string) (said string) {
 	return r.Stdout
 }
 
-// commits puts a file into the checkout, beside what else lies there, and all of that into a commit.
+// commits writes a file into the checkout, and commits it with all other changes.
 func (p *pipeline) commits(file, text string) {
 	p.t.Helper()
 	file = filepath.Join(p.dir, file)
@@ -85,7 +85,7 @@ func (p *pipeline) commits(file, text string) {
 	p.git("commit", "--quiet", "--allow-empty", "--message", file)
 }
 
-// runs gives the exit code of a job, and what its scripts said. They write nothing into the checkout.
+// runs returns a job's exit code and output, and checks that it did not modify the checkout.
 func (p *pipeline) runs(job string) (code int, said string) {
 	p.t.Helper()
 	maps.DeleteFunc(p.expressions, func(name, _ string) bool { return strings.HasPrefix(name, "steps.") })
@@ -106,7 +106,7 @@ func (p *pipeline) runs(job string) (code int, said string) {
 	return code, said
 }
 
-// goesOn: after a failure only those steps run that are told to.
+// goesOn evaluates a step's `if` condition. After a failure, only steps with always() or !cancelled() run.
 func (p *pipeline) goesOn(condition string, code int) bool {
 	goes := code == 0
 	for term := range strings.SplitSeq(condition, " && ") {
@@ -148,7 +148,7 @@ func (p *pipeline) filledIn(value string) string {
 	})
 }
 
-// uploads does what the action for artifacts does.
+// uploads simulates actions/upload-artifact.
 func (p *pipeline) uploads(with map[string]string) {
 	p.t.Helper()
 	file := p.filledIn(with["path"])
@@ -158,7 +158,6 @@ func (p *pipeline) uploads(with map[string]string) {
 	p.holds(p.commit, with["name"], filepath.Base(file), contentOf(p.t, file))
 }
 
-// holds puts a file into an artifact of a run.
 func (p *pipeline) holds(run, artifact, file, text string) {
 	p.t.Helper()
 	dir := filepath.Join(p.github, "runs", run, artifact)
@@ -166,13 +165,13 @@ func (p *pipeline) holds(run, artifact, file, text string) {
 	assert.NilError(p.t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
 }
 
-// merges says which commit was merged; empty: the push is no merge.
+// merges takes "" for a push that is not a merge.
 func (p *pipeline) merges(commit string) {
 	p.t.Helper()
 	assert.NilError(p.t, os.WriteFile(filepath.Join(p.github, "merged"), []byte(commit), 0o600))
 }
 
-// comment is the one of the pull request; empty: none.
+// comment returns "" if there is no comment.
 func (p *pipeline) comment() string {
 	text, _ := os.ReadFile(filepath.Join(p.github, "comment"))
 	return string(text)

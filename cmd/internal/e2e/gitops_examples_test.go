@@ -17,11 +17,11 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// published is a file of a Go module, in a version, as others have published it. That may need a later Go to be built.
+// published reads a file from the zip of module@version, because the module may require a newer Go version to build.
 func published(t *testing.T, module, file string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", module)
-	cmd.Dir = t.TempDir() // no module of its own is concerned
+	cmd.Dir = t.TempDir() // outside any module
 	r := subprocess.Run(t, cmd)
 	var found struct{ Zip string }
 	assert.NilError(t, json.Unmarshal([]byte(r.Stdout), &found), r.Stderr)
@@ -33,7 +33,7 @@ func published(t *testing.T, module, file string) string {
 	return string(text)
 }
 
-// The examples for Argo CD and Flux have no field that these would not know, and every one that they need.
+// The examples have no unknown fields and all required ones.
 func TestExamplesForOthers(t *testing.T) {
 	t.Parallel()
 	h := sandbox(t, "gate-on")
@@ -50,7 +50,7 @@ func TestExamplesForOthers(t *testing.T) {
 		assert.NilError(t, err)
 		h.kubectl(t, published(t, other.module, other.definition), "--context", "use1", "create", "-f", "-")
 		plural, _, _ := strings.Cut(other.resource, ".")
-		// kubectl fails while there are no conditions at all. They come with the names, which are empty before.
+		// `kubectl wait` fails while a CRD has no conditions. They appear together with the accepted names.
 		for _, known := range []string{"jsonpath={.status.acceptedNames.plural}=" + plural, "condition=Established"} {
 			h.kubectl(t, "", "--context", "use1", "wait", "--for="+known, "--timeout=60s", "crd/"+other.resource)
 		}

@@ -16,7 +16,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// setProtectedSize writes the topology with a storage size and scale-in protection.
 func (b *bank) setProtectedSize(size string) {
 	b.t.Helper()
 	b.write(func(s *settings) { s.Storage = size })

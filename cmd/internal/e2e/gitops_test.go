@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// asExample makes a directory of what the example for Argo CD or Flux applies of an overlay: the overlay with the example's own patches.
+// asExample combines an overlay with the patches of the Argo CD or Flux example, and returns the directory.
 func (b *bank) asExample(name, overlay string) string {
 	b.t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../../docs/examples/pipelines", name+".yaml"))
@@ -43,7 +43,6 @@ func (b *bank) asExample(name, overlay string) string {
 	return dir
 }
 
-// leavesRollout: what is applied says neither how many replicas there are nor which of them are updated.
 func (b *bank) leavesRollout(dir string) {
 	b.t.Helper()
 	sets := 0
@@ -65,8 +64,8 @@ func (b *bank) leavesRollout(dir string) {
 	assert.Equal(b.t, sets, 1)
 }
 
-// Argo CD and Flux apply the rendered overlays too, as the examples have it, and so does kubectl. No pod moves by it,
-// and the next plan rolls the new version out, one replica at a time, without a conflict.
+// Applying the rendered overlays with kubectl, or as the Argo CD and Flux examples do, restarts no pod. The next apply rolls out the new
+// version one replica at a time, without field conflicts.
 func TestOverlaysAppliedByOthers(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "gitops")

@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Somebody deletes the namespace of a cluster, and something keeps it from going at once. Nothing is changed there; the
-// others stay as they are where they cannot do without it.
+// A cluster's namespace is deleted, and a finalizer delays that. quorate changes nothing in that cluster, and defers the steps in other
+// clusters that are unsafe without it.
 func TestDeletedNamespace(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "spaces")
@@ -58,6 +58,6 @@ func TestDeletedNamespace(t *testing.T) {
 	b.expectSettled()
 	b.expectEmpty()
 	b.expect(0, "destroy", "--delete-data", "spaces", "--auto-approve")
-	b.apply() // at once: it waits until the namespaces are gone
+	b.apply() // must wait until the namespaces are gone
 	b.expectSettled()
 }

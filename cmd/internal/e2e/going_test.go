@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// Somebody deletes all claims of a cluster while its pods run. An upgrade goes on elsewhere and ends no pod whose disk
-// would go with it; the commands of the plan, as they stand there, lead on, one replica at a time.
+// All PVCs of a cluster are deleted while its pods run. An upgrade continues in the other clusters, and deletes no pod that would lose
+// its volume. The commands that the plan suggests work verbatim and recover one replica at a time.
 func TestDeletedClaims(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "claims")
@@ -36,7 +36,7 @@ func TestDeletedClaims(t *testing.T) {
 		assert.Assert(t, e.Up, "use1/%s went down", e.Pod)
 	}
 	volumes := b.volumes("use1")
-	b.expect(12, "apply", "--auto-approve", "--discard-volume", "use1/claims-1") // its volume would go
+	b.expect(12, "apply", "--auto-approve", "--discard-volume", "use1/claims-1") // its PV would be deleted
 	b.types("kubectl ")
 	for range 2 {
 		b.types("quorate ")
@@ -53,7 +53,6 @@ func TestDeletedClaims(t *testing.T) {
 	}
 }
 
-// volumes are those that a cluster's claims have.
 func (b *bank) volumes(cluster string) []string {
 	b.t.Helper()
 	claims, err := b.sandbox.clients[cluster].CoreV1().PersistentVolumeClaims(b.settings.Name).List(b.t.Context(), metav1.ListOptions{})
@@ -65,7 +64,7 @@ func (b *bank) volumes(cluster string) []string {
 	return out
 }
 
-// types runs the first command of a plan's notes that begins so, as a person would who copies it into a shell.
+// types finds the first command in the plan's notes that starts with program, and runs it in a shell.
 func (b *bank) types(program string) {
 	b.t.Helper()
 	notes := strings.Join(b.planned(17).Notes, "\n")

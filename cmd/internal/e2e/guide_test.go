@@ -13,8 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestGuideOnAServer: a real API server takes what the guide on what clusters need has for each cloud, and its other
-// examples. That of dual-stack clusters needs one: the container tests have it.
+// A real API server accepts the guide's examples, including those for each cloud. The container tests cover the dual-stack example, which
+// needs a dual-stack cluster.
 func TestGuideOnAServer(t *testing.T) {
 	t.Parallel()
 	const name = "guided"
@@ -61,7 +61,7 @@ func TestGuideOnAServer(t *testing.T) {
 	}
 }
 
-// layOver lays the fields of spec that a part of a topology has over those of the file.
+// layOver overwrites fields of the topology file's spec with those of a YAML fragment.
 func (b *bank) layOver(part string) {
 	b.t.Helper()
 	text, err := os.ReadFile(b.file())
@@ -77,7 +77,7 @@ func (b *bank) layOver(part string) {
 		b.t.Fatal(err)
 	}
 	spec := whole["spec"].(map[string]any)
-	delete(spec, "rollout") // it names regions of its own
+	delete(spec, "rollout") // the fragment may define other regions
 	delete(spec, "survive")
 	maps.Copy(spec, over.Spec)
 	if text, err = yaml.Marshal(whole); err != nil {

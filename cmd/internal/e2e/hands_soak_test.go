@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// An image that somebody sets in a cluster which an upgrade has yet to reach is not rolled out: the run holds that StatefulSet, stops, and
-// says who did it; what the next plan refuses goes on with --force-manager.
+// An image that is set externally in a cluster that the upgrade has not reached is not rolled out. The run pins that StatefulSet's
+// partition, stops and names the field manager. The next apply requires --force-manager.
 func TestForeignImageDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "planned")

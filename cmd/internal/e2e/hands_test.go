@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// What other hands do to a deployment is told by who, what and when, runs no saved plan, and
-// is put back or adopted on request alone; a release and its taking back restart nobody.
+// External changes are reported with their field manager, invalidate saved plans, and are reverted or adopted only on request. `release`
+// and `release --undo` restart no pod.
 func TestOtherHands(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "hands")
@@ -32,7 +32,7 @@ func TestOtherHands(t *testing.T) {
 	}
 	file := filepath.Join(b.dir, "offline.plan")
 	b.expect(0, "plan", "--offline", "-o", file)
-	b.expect(0, "apply", file) // without asking, without a terminal
+	b.expect(0, "apply", file) // needs no approval and no terminal
 	recorded := podwatch.Record(t, b.sandbox.clients, "hands")
 	b.setsImage()
 	b.removesObject()
@@ -51,8 +51,8 @@ func TestOtherHands(t *testing.T) {
 	b.expectEmpty()
 }
 
-// setsImage: a field set by hand makes a saved plan stale and a new one refused, and is put
-// back over its manager alone.
+// setsImage checks that a manually set field makes a saved plan stale and a new plan refused. Only --force-manager with the right manager
+// reverts it.
 func (b *bank) setsImage() {
 	b.t.Helper()
 	file := filepath.Join(b.dir, "image.plan")
@@ -85,7 +85,6 @@ func (b *bank) setsImage() {
 	b.expectEmpty()
 }
 
-// removesObject: what was deleted is made again, and named.
 func (b *bank) removesObject() {
 	b.t.Helper()
 	err := b.sandbox.clients["usw1"].PolicyV1().PodDisruptionBudgets("hands").Delete(b.t.Context(), "hands", metav1.DeleteOptions{})
@@ -101,8 +100,7 @@ func (b *bank) removesObject() {
 	b.expectEmpty()
 }
 
-// scales: replicas made by hand are refused, with the edit that adopts them; after it they
-// are the run's.
+// scales checks that the plan is refused and suggests a topology edit, after which quorate owns the replica count again.
 func (b *bank) scales() {
 	b.t.Helper()
 	sets := b.sandbox.clients["euw1"].AppsV1().StatefulSets("hands")
@@ -129,7 +127,7 @@ func (b *bank) scales() {
 	b.expectEmpty()
 }
 
-// partition is 0 where nobody sets it.
+// partition returns 0 if the field is unset.
 func partition(set *appsv1.StatefulSet) int32 {
 	if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.Partition != nil {
 		return *rolling.Partition
@@ -146,8 +144,8 @@ func (b *bank) statefulSet(cluster string) *appsv1.StatefulSet {
 	return set
 }
 
-// releases: the partition is handed back with all replicas there, a plan leaves it so, and a
-// taking back, or a change, holds it again.
+// releases checks that `release` unpins the partition and keeps the replica count, that plans leave it unpinned, and that --undo pins it
+// again.
 func (b *bank) releases() {
 	b.t.Helper()
 	b.expect(0, "release", "us-east1", "--auto-approve")
@@ -164,7 +162,7 @@ func (b *bank) releases() {
 	b.expectEmpty()
 }
 
-// waitsUntilAvailable waits until the controller has seen a write, and has all replicas available.
+// waitsUntilAvailable waits until the controller in use1 has observed the write and all three replicas are available.
 func (b *bank) waitsUntilAvailable(written *appsv1.StatefulSet) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
@@ -191,8 +189,7 @@ func (b *bank) hold(cluster string) string {
 	return "no such cluster"
 }
 
-// readsOnly: with --read-only nothing but GET reaches an API server, and the plan shows what
-// the one with dry runs does.
+// readsOnly checks that --read-only sends only GET requests, and yields the same summary as a plan with dry runs.
 func (b *bank) readsOnly(counted *requestCount, through *bank) {
 	b.t.Helper()
 	image := b.settings.Image

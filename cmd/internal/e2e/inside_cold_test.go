@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestNameServerBeginsInANewPod while another cluster's API server is away: it has nothing but what a new pod has, its Secret as it
-// stands, and answers that cluster's names as they were last known.
+// The DNS server starts in a new pod while another cluster's API server is unreachable. It serves that cluster's last known records from
+// its Secret.
 func TestNameServerBeginsInANewPod(t *testing.T) {
 	t.Parallel()
 	in := newInsider(t, "cold", 12)
@@ -25,11 +25,11 @@ func TestNameServerBeginsInANewPod(t *testing.T) {
 	in.end()
 
 	w.cut()
-	in.run() // in a pod that was mounted nothing, as before there was any
+	in.run() // no saved state is mounted, as in a pod that started before any existed
 	in.answers("cold-0.usw1", "NOERROR [10.244.0.7]")
 	in.answers("cold-1.use1", "SERVFAIL []")
-	in.answers("cold-1.use1", "NOERROR [10.245.0.7]") // it has read by then what another pod left
-	in.end()                                          // which takes nothing away
+	in.answers("cold-1.use1", "NOERROR [10.245.0.7]") // by now it has read the state that another pod saved
+	in.end()                                          // must not erase the saved state
 
 	in.mount()
 	in.run()
@@ -40,7 +40,7 @@ func TestNameServerBeginsInANewPod(t *testing.T) {
 	in.answers("cold-1.use1", "NOERROR [10.245.0.8]")
 }
 
-// end ends the name server as a kubelet does.
+// end sends SIGTERM, as the kubelet does, and waits for the process to exit.
 func (in *insider) end() {
 	in.t.Helper()
 	if err := in.process.Signal(syscall.SIGTERM); err != nil {
@@ -49,7 +49,7 @@ func (in *insider) end() {
 	in.process.Wait()
 }
 
-// mount brings what the name server knew from the Secret to where a new pod finds it, as a kubelet does.
+// mount copies the saved records from the Secret to its mount path, as the kubelet does.
 func (in *insider) mount() {
 	in.t.Helper()
 	known := in.credentialsOf("usw1", in.name).Data[regions.CredentialsState]

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 )
 
-// TestNameServerInPartition: a network that eats what is sent over it, without a word, is noticed within 15 seconds; what
-// was known stays; and a change meanwhile is answered within 5 seconds after the network is whole again.
+// The DNS server detects a network that silently drops packets within 15 seconds, and keeps its last known records. It serves a change
+// from that period within 5 seconds after the partition heals.
 func TestNameServerInPartition(t *testing.T) {
 	t.Parallel()
 	in := newInsider(t, "apart", 13)
@@ -44,17 +44,17 @@ func TestNameServerInPartition(t *testing.T) {
 	}
 }
 
-// wire passes connections on to an API server, and can be cut: then everything sent over it is swallowed.
+// wire is a TCP proxy to an API server that can simulate a network partition by discarding all traffic.
 type wire struct {
 	t               *testing.T
 	address, target string
 
 	mu       sync.Mutex
-	severed  chan struct{} // closed while the wire is cut
+	severed  chan struct{} // closed during a partition
 	listener net.Listener
 }
 
-// wireTo has the name server reach another cluster over a wire that can be cut.
+// wireTo issues credentials with which the DNS server reaches another cluster through a new proxy.
 func (in *insider) wireTo(cluster string) *wire {
 	in.t.Helper()
 	all, err := clientcmd.LoadFromFile(in.sandbox.kubeconfig)
@@ -104,7 +104,7 @@ func (w *wire) accept(listener net.Listener, severed <-chan struct{}) {
 	}
 }
 
-// pump passes on until the wire is cut, and then goes on reading and keeps it.
+// pump keeps reading after the partition starts, and discards the data.
 func pump(from, to net.Conn, severed <-chan struct{}) {
 	buffer := make([]byte, 32<<10)
 	for {
@@ -127,7 +127,7 @@ func pump(from, to net.Conn, severed <-chan struct{}) {
 	}
 }
 
-// cut swallows what is sent from now on; new connections are not made.
+// cut discards all traffic on existing connections, and stops accepting new ones.
 func (w *wire) cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -135,7 +135,7 @@ func (w *wire) cut() {
 	_ = w.listener.Close()
 }
 
-// heal lets new connections through; those that were cut stay dead.
+// heal accepts new connections again. Connections from before the partition stay dead.
 func (w *wire) heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

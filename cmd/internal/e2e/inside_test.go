@@ -32,7 +32,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// insideTopology puts a name server into two clusters.
+// insideTopology runs a DNS server in each of two clusters.
 const insideTopology = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: %[1]s}
@@ -52,19 +52,19 @@ spec:
       clusters: [{name: use1, replicas: 2, dnsServers: [%[3]s], podCIDRs: [10.245.0.0/16]}]
 `
 
-// insider is the name server inside cluster usw1, run here by the rights that the manifests give it.
+// insider is the DNS server of cluster usw1. It runs as a local process with the permissions that its manifests grant.
 type insider struct {
 	*bank
 	name        string
-	tail        byte   // of the Services' addresses
-	credentials string // directory
+	tail        byte // of the Service IPs
+	credentials string
 	address     string
 	health      string
 	process     *subprocess.Process
 }
 
-// TestNameServerInside runs the name server with nothing but what its manifests grant, on real API servers that take the
-// manifests: its own cluster at once, the other one as soon as there are credentials for it.
+// Real API servers accept the DNS server's manifests. With only the permissions that these grant, it serves its own cluster immediately,
+// and the other cluster as soon as it has credentials.
 func TestNameServerInside(t *testing.T) {
 	t.Parallel()
 	in := newInsider(t, "inside", 9)
@@ -84,7 +84,7 @@ func TestNameServerInside(t *testing.T) {
 	in.mayDoNoMore("use1")
 }
 
-// newInsider has what the name server needs in both clusters, and no way from the one to the other yet.
+// newInsider applies the manifests in both clusters, but issues no cross-cluster credentials yet.
 func newInsider(t *testing.T, name string, tail byte) *insider {
 	in := &insider{name: name, tail: tail, bank: &bank{t: t, sandbox: sandbox(t, "gate-on"), dir: t.TempDir()}}
 	in.credentials = filepath.Join(in.dir, "credentials")
@@ -99,7 +99,7 @@ func newInsider(t *testing.T, name string, tail byte) *insider {
 	return in
 }
 
-// endPods leaves no name server but the one that the test runs.
+// endPods ensures that the test's process is the only DNS server.
 func (in *insider) endPods(cluster string) {
 	in.t.Helper()
 	_, err := in.sandbox.clients[cluster].AppsV1().Deployments(in.name).Patch(in.t.Context(), regions.NameServerName(in.name),
@@ -109,7 +109,7 @@ func (in *insider) endPods(cluster string) {
 	}
 }
 
-// serviceAddress is an address in the cluster's range for Services that its tail keeps from being given to another.
+// serviceAddress returns the address in the cluster's Service CIDR that ends in lastOctet.
 func (in *insider) serviceAddress(cluster string) string {
 	in.t.Helper()
 	api, err := in.sandbox.clients[cluster].CoreV1().Services("default").Get(in.t.Context(), "kubernetes", metav1.GetOptions{})
@@ -117,10 +117,10 @@ func (in *insider) serviceAddress(cluster string) string {
 		in.t.Fatal(err)
 	}
 	ip := net.ParseIP(api.Spec.ClusterIP).To4()
-	return net.IPv4(ip[0], ip[1], ip[2], in.tail).String() // the low end of the range is kept for fixed addresses (KEP-3070)
+	return net.IPv4(ip[0], ip[1], ip[2], in.tail).String() // the low end of the range is reserved for static addresses (KEP-3070)
 }
 
-// applyNameServer applies what `dns serve --manifests` prints, as an operator would.
+// applyNameServer applies the output of `dns serve --manifests`, and checks that applying it again would change nothing.
 func (in *insider) applyNameServer(cluster string) {
 	in.t.Helper()
 	clusters, err := kube.Open(in.sandbox.kubeconfig, map[string]string{cluster: cluster}, kube.Options{Version: "test"})
@@ -145,7 +145,7 @@ func (in *insider) applyNameServer(cluster string) {
 		in.t.Fatal(err)
 	}
 	for _, o := range differences {
-		delete(o.Live, "metadata") // its resourceVersion and the like
+		delete(o.Live, "metadata") // resourceVersion and similar fields differ
 		delete(o.After, "metadata")
 		if len(o.Conflicts)+len(o.Shared) > 0 || o.Rejected != "" || !reflect.DeepEqual(o.Live, o.After) {
 			in.t.Errorf("%s: an applied object would be applied again: %+v", cluster, o)
@@ -153,7 +153,7 @@ func (in *insider) applyNameServer(cluster string) {
 	}
 }
 
-// slice makes the governing Service's slice hold one pod.
+// slice makes one pod the only endpoint of the headless Service.
 func (in *insider) slice(cluster, pod, ip string) {
 	in.t.Helper()
 	api := in.sandbox.clients[cluster].DiscoveryV1().EndpointSlices(in.name)
@@ -173,7 +173,7 @@ func (in *insider) slice(cluster, pod, ip string) {
 	}
 }
 
-// record writes the deployment's record as far as the name server reads it.
+// record writes only the key that the DNS server reads.
 func (in *insider) record(cluster, database string) {
 	in.t.Helper()
 	config := &corev1.ConfigMap{
@@ -185,13 +185,13 @@ func (in *insider) record(cluster, database string) {
 	}
 }
 
-// way is a kubeconfig with one cluster, opened by a token of the name server's ServiceAccount.
+// way returns a kubeconfig for one cluster, with a token of the DNS server's ServiceAccount.
 func (in *insider) way(cluster, tokenFile string) *clientcmdapi.Config {
 	in.t.Helper()
 	return in.wayOf(regions.NameServerName(in.name), cluster, tokenFile)
 }
 
-// wayOf is that of any ServiceAccount.
+// wayOf returns a kubeconfig for one cluster, and writes the account's token to tokenFile.
 func (in *insider) wayOf(account, cluster, tokenFile string) *clientcmdapi.Config {
 	in.t.Helper()
 	all, err := clientcmd.LoadFromFile(in.sandbox.kubeconfig)
@@ -221,7 +221,7 @@ func (in *insider) wayOf(account, cluster, tokenFile string) *clientcmdapi.Confi
 	return out
 }
 
-// run starts the name server of usw1; a kubeconfig with its token stands in for the files in a pod.
+// run starts the DNS server of usw1. A kubeconfig with its token replaces the in-cluster configuration.
 func (in *insider) run() {
 	in.t.Helper()
 	own := filepath.Join(in.dir, "own.kubeconfig")
@@ -233,7 +233,7 @@ func (in *insider) run() {
 	cmd := exec.CommandContext(in.t.Context(), shared.quorate, "dns", "serve", "--in-cluster", "usw1", "-f", in.file(), "--kubeconfig", own,
 		"--credentials", in.credentials, "--listen", "127.0.0.1:0", "--health", in.health, "--service", in.name+"="+in.name,
 		"--log-level", "info")
-	cmd.Env = append(os.Environ(), "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5") // as the manifests do
+	cmd.Env = append(os.Environ(), "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5") // as in the manifests
 	process := subprocess.Start(in.t, cmd)
 	in.process = process
 	in.address = process.Find(in.t, regexp.MustCompile(`serving \S+ at (\S+) `))
@@ -244,8 +244,7 @@ func (in *insider) run() {
 	})
 }
 
-// issue puts credentials for a cluster where the Secret would be mounted; server, where given, is where its API
-// server is reached.
+// issue writes credentials for a cluster to the Secret's mount path. A non-empty server overrides the API server's URL.
 func (in *insider) issue(cluster, server string) {
 	in.t.Helper()
 	if err := os.MkdirAll(in.credentials, 0o700); err != nil {
@@ -260,7 +259,7 @@ func (in *insider) issue(cluster, server string) {
 	}
 }
 
-// answers waits until the name server answers the name so.
+// answers waits until the response code and addresses for name equal want.
 func (in *insider) answers(name, want string) {
 	in.t.Helper()
 	ctx, cancel := context.WithTimeout(in.t.Context(), patience)
@@ -279,7 +278,6 @@ func (in *insider) answers(name, want string) {
 	in.t.Fatalf("%s resolves to %s, want %s", name, got, want)
 }
 
-// readyAfter waits until the probe gives the answer.
 func (in *insider) readyAfter(want string) {
 	in.t.Helper()
 	ctx, cancel := context.WithTimeout(in.t.Context(), patience)
@@ -316,7 +314,7 @@ func pause(ctx context.Context) {
 	}
 }
 
-// mayDoNoMore: the token opens neither Secrets nor other ConfigMaps, and nothing in other namespaces.
+// mayDoNoMore checks that the token cannot read Secrets, pods, other ConfigMaps or other namespaces.
 func (in *insider) mayDoNoMore(cluster string) {
 	in.t.Helper()
 	config, err := clientcmd.NewDefaultClientConfig(*in.way(cluster, filepath.Join(in.dir, "probe.token")),

@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// holdsKey tells whether a text has a private key in it: as PEM, or PEM in base64, as a Secret has it.
+// holdsKey detects PEM, and base64-encoded PEM as in a Secret.
 func holdsKey(text []byte) bool {
 	for _, mark := range []string{
 		"PRIVATE KEY-----", "LS0tLS1CRUdJTiBQUklWQVRF", "LS0tLS1CRUdJTiBFQyBQUklWQVRF", "LS0tLS1CRUdJTiBSU0EgUFJJVkFU",
@@ -26,8 +26,8 @@ func holdsKey(text []byte) bool {
 	return false
 }
 
-// keepsNoKeys: when the test ends there is no private key in what quorate wrote: plans, journals, reports. A client's
-// is in the file that was asked for.
+// keepsNoKeys checks at the end of the test that no plan, journal or report contains a private key. Requested client key files are
+// exempt.
 func (b *bank) keepsNoKeys() {
 	b.t.Cleanup(func() {
 		for _, path := range filesWithKeys(b.dir) {
@@ -38,12 +38,12 @@ func (b *bank) keepsNoKeys() {
 
 func filesWithKeys(dir string) []string {
 	var found []string
-	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error { // what is gone has no key
+	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error { // deleted files can be ignored
 		if name := filepath.Base(path); err != nil || !entry.Type().IsRegular() ||
 			strings.HasPrefix(name, "client.") && strings.HasSuffix(name, ".key") {
 			return nil
 		}
-		// a kubeconfig of the test's
+		// Skip the test's own kubeconfigs.
 		if text, err := os.ReadFile(path); err == nil && holdsKey(text) && !bytes.Contains(text, []byte("client-key-data:")) {
 			found = append(found, path)
 		}
@@ -52,8 +52,7 @@ func filesWithKeys(dir string) []string {
 	return found
 }
 
-// leaks are the places with a private key where none belongs, once all tests have ended: ConfigMaps, events, and the
-// logs of the control planes.
+// leaks searches all ConfigMaps and the control plane logs after the tests have finished.
 func (w *world) leaks(ctx context.Context) []string {
 	var found []string
 	for _, h := range w.started {
@@ -77,8 +76,8 @@ func (w *world) leaks(ctx context.Context) []string {
 	return found
 }
 
-// watchArguments looks at the arguments of all processes while the tests run. The function that it returns ends that,
-// and gives those with a key.
+// watchArguments polls the command lines of all processes. The returned function stops it, and returns those that contained a private
+// key.
 func watchArguments() func() []string {
 	stop, out := make(chan struct{}), make(chan []string)
 	go func() {

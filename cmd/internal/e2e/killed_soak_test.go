@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Killed at any moment, a drill leaves nothing in the clusters, and its replicas come back.
+// Whenever a drill is killed, it leaves no objects in the clusters, and the replicas recover.
 func TestKilledDrills(t *testing.T) {
 	t.Parallel()
 	const kills, within = 10, 90 * time.Second
@@ -42,7 +42,7 @@ func TestKilledDrills(t *testing.T) {
 	}
 }
 
-// broken tells whether anything of a drill is in the cluster that it struck.
+// broken reports whether use1 still has a Job or ResourceQuota of a drill.
 func (b *bank) broken(ctx context.Context) bool {
 	b.t.Helper()
 	client, those := b.sandbox.clients["use1"], metav1.ListOptions{LabelSelector: "quorate.dev/drill"}

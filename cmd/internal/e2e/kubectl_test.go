@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// kubectlPath is the sandbox's own kubectl.
+// kubectlPath returns the path of the kubectl that the sandbox built.
 func kubectlPath(t *testing.T) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
@@ -24,7 +24,6 @@ func kubectlPath(t *testing.T) string {
 	return found[0]
 }
 
-// kubectl runs the sandbox's own kubectl.
 func (h *sandboxHandle) kubectl(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), kubectlPath(t), append([]string{"--kubeconfig", h.kubeconfig}, args...)...)

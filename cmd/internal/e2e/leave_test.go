@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inEurope writes a topology with name servers inside the clusters, with or without its last region.
+// inEurope writes a topology with in-cluster DNS servers, with or without europe-west1.
 func (b *bank) inEurope(there bool) {
 	b.t.Helper()
 	b.write(func(s *settings) { s.TLS, s.Replicas = "builtin", map[string]int{"usw1": 2, "use1": 1, "euw1": 1} })
@@ -28,7 +28,6 @@ func (b *bank) inEurope(there bool) {
 	assert.NilError(b.t, os.WriteFile(b.file(), []byte(text), 0o600))
 }
 
-// stayingUIDs are those of the replicas in the clusters that stay.
 func (b *bank) stayingUIDs() []string {
 	b.t.Helper()
 	var out []string
@@ -40,7 +39,8 @@ func (b *bank) stayingUIDs() []string {
 	return out
 }
 
-// A region comes and goes, also after a kill, and nobody restarts. Only its disk stays there, and nothing of it elsewhere.
+// A region is added and removed without restarting a replica elsewhere, even if the removal is killed. Only its retained PVC remains, and
+// the other clusters keep no credentials for it.
 func TestRegionLeaves(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "parting")
@@ -80,7 +80,7 @@ func TestRegionLeaves(t *testing.T) {
 	assert.Assert(t, slices.Contains(history.Runs[0].Changes, regions.Change{Kind: regions.ChangeLeft, Where: "euw1"}), history)
 }
 
-// expectOnlyDisks checks that a cluster has nothing of the deployment but so many kept disks.
+// expectOnlyDisks checks that count retained PVCs are all that remains of the deployment in a cluster.
 func (b *bank) expectOnlyDisks(cluster string, kept int) {
 	b.t.Helper()
 	const kinds = "statefulsets,deployments,services,configmaps,secrets,serviceaccounts,roles,rolebindings,leases,poddisruptionbudgets," +

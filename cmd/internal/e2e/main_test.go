@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// world is what all tests share: the binaries, and the sandboxes that were started.
+// world holds the binaries and sandboxes that all tests share.
 type world struct {
 	quorate, sandbox string
 	mu               sync.Mutex
@@ -38,7 +38,7 @@ func run(m *testing.M) int {
 	defer func() { _ = os.RemoveAll(dir) }()
 	shared.quorate = filepath.Join(dir, "quorate")
 	build := exec.Command("go", "build", "-o", shared.quorate, "quorate.dev/quorate/cmd/quorate")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does, which has compiled it already
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // same as `make build`, to reuse its build cache
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Printf("build quorate: %v\n%s", err, out)
 		return 1

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// A node leaves although the command is killed while its copies move, and another one gets a new disk. Nobody else restarts, and both
-// disks are kept until they are deleted.
+// One node is decommissioned although the command is killed while its data moves, and another node gets a new volume. No other replica
+// restarts, and both old volumes are retained until they are deleted.
 func TestMembersGo(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "fewer")
@@ -49,7 +49,7 @@ func TestMembersGo(t *testing.T) {
 	b.deletesKept("euw1", before)
 }
 
-// deletesKept: exactly these volumes are kept, and go when their claims are named.
+// deletesKept checks that exactly these PVs are retained, and that `volumes delete` removes them by PVC name.
 func (b *bank) deletesKept(cluster string, volumes []string) {
 	b.t.Helper()
 	var listed struct {
@@ -71,7 +71,7 @@ func (b *bank) deletesKept(cluster string, volumes []string) {
 	assert.Equal(b.t, len(b.volumes(cluster)), b.settings.Replicas[cluster])
 }
 
-// memberships are those of the nodes that ever ran in a pod, the oldest first, as the played database has them.
+// memberships returns the simulated database's membership state of every node that has run in a pod, oldest first.
 func (b *bank) memberships(cluster, pod string) []string {
 	b.t.Helper()
 	var world struct {

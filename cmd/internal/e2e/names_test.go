@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// A standing name server, named by the topology, is what a run asks: while it does
-// not answer, nothing counts as ready. It has exactly the rights that are printed for it.
+// A run queries the DNS server that the topology names, and no replica counts as ready while that server is unreachable. The server needs
+// exactly the printed permissions.
 func TestStandingNameServer(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "standing")
@@ -53,7 +53,7 @@ func TestStandingNameServer(t *testing.T) {
 	}
 }
 
-// followsPod: a pod that comes back with a new address is answered with that one.
+// followsPod deletes a pod and waits until its name resolves to the new pod's address.
 func (b *bank) followsPod(address string) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
@@ -77,7 +77,7 @@ func (b *bank) followsPod(address string) {
 	}
 }
 
-// ask returns the one address of a name, empty where it has none.
+// ask returns "" unless the name has exactly one address.
 func (b *bank) ask(ctx context.Context, address, name string) string {
 	b.t.Helper()
 	answer, err := query.Client{}.LookupAddresses(ctx, address, name)
@@ -90,7 +90,7 @@ func (b *bank) ask(ctx context.Context, address, name string) string {
 	return answer.Addresses[0].String()
 }
 
-// On a terminal apply asks; anything but yes changes nothing.
+// On a terminal, apply prompts for approval. Any answer other than yes changes nothing.
 func TestApproval(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "asked")
@@ -122,7 +122,7 @@ func TestApproval(t *testing.T) {
 	b.expectSettled()
 }
 
-// restored: the cursor that a display hid is seen again at the end.
+// restored checks that the output hides the terminal's cursor and shows it again at the end.
 func restored(t *testing.T, output string) {
 	t.Helper()
 	if shown, hidden := strings.LastIndex(output, "\x1b[?25h"), strings.LastIndex(output, "\x1b[?25l"); shown < hidden || hidden < 0 {

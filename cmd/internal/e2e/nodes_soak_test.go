@@ -14,16 +14,16 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// An upgrade leaves a replica alone whose disk is in a zone where all nodes are cordoned, as its plan has said, and
-// goes on once one is not.
+// An upgrade does not restart a replica while all nodes in its volume's availability zone are cordoned, and the plan says so. It
+// continues once they are uncordoned.
 func TestUpgradeOfACordonedZone(t *testing.T) {
-	h := sandbox(t, "stopped") // elsewhere others need these nodes
+	h := sandbox(t, "stopped") // tests in the other sandboxes need schedulable nodes
 	t.Parallel()
 	h.reserve(t)
 	b := newBank(t, h, "cordoned")
 	b.apply()
 	b.grant("apply", "cordoned-apply")
-	operator := *b // has exactly the rights that are printed
+	operator := *b // has exactly the printed permissions
 	var record *recorder
 	operator.sandbox, record = h.as(t, "cordoned-apply")
 	zone := b.pod("cordoned-1").Labels[corev1.LabelTopologyZone]
@@ -54,7 +54,6 @@ func TestUpgradeOfACordonedZone(t *testing.T) {
 	}
 }
 
-// pod is one of use1.
 func (b *bank) pod(name string) *corev1.Pod {
 	b.t.Helper()
 	pod, err := b.sandbox.clients["use1"].CoreV1().Pods(b.settings.Name).Get(b.t.Context(), name, metav1.GetOptions{})
@@ -64,7 +63,7 @@ func (b *bank) pod(name string) *corev1.Pod {
 	return pod
 }
 
-// cordon keeps new pods from all nodes of a zone of use1, or lets them come again.
+// cordon cordons or uncordons all nodes in an availability zone of use1.
 func (b *bank) cordon(zone string, on bool) {
 	b.t.Helper()
 	nodes := b.sandbox.clients["use1"].CoreV1().Nodes()

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// A backup tool restores pods before their StatefulSet, and nothing ends them when the set is made; one whose set went
-// with it does not count as there.
+// A backup tool restores two of three pods before their StatefulSet. Recreating the StatefulSet keeps both running and starts only the
+// missing one.
 func TestPodsRestoredBeforeTheirSet(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "restored")
@@ -49,7 +49,7 @@ func TestPodsRestoredBeforeTheirSet(t *testing.T) {
 	b.expectEmpty()
 }
 
-// A pod that lost a label is called that, and putting it back mends all.
+// The plan names the pod and the label that it lost, and restoring the label repairs the deployment.
 func TestLostLabel(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "unlabelled")
@@ -77,7 +77,8 @@ func TestLostLabel(t *testing.T) {
 	b.expectSettled()
 }
 
-// Replicas that were deleted with their StatefulSet come back as they were, and take a new image one at a time with all others.
+// Replicas that were deleted with their StatefulSet are recreated with their previous template, and then updated one at a time like all
+// others.
 func TestSetDeletedWithItsPods(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "cascaded")

@@ -13,9 +13,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Where API servers copy no zones to pods (before Kubernetes 1.35, or with the gate off) podLabel is
-// refused and says what to do; with a StatefulSet for each zone the database is installed, updated one
-// replica at a time round the zones, and grown by one. To go back to podLabel then is refused.
+// If the API servers do not copy zone labels to pods (before Kubernetes 1.35, or with the feature gate off), podLabel is refused with a
+// hint. With one StatefulSet per availability zone, the database is installed, updated one replica at a time across the zones, and scaled
+// up. Changing locality.zone afterwards is refused.
 func TestPerZone(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, formerSandbox(t), "zoned")
@@ -72,8 +72,8 @@ func TestPerZone(t *testing.T) {
 	}
 }
 
-// expectZoned: the replicas of every cluster are settled at an image, in these zones, each pinned there
-// by its own StatefulSet; one headless Service names and one budget guards them all.
+// expectZoned checks that the replicas of every cluster are ready with the image in the given zones, each in that zone's StatefulSet.
+// They must all have DNS records, and one PodDisruptionBudget must cover them.
 func (b *bank) expectZoned(image string, clusters ...string) {
 	b.t.Helper()
 	var got []string

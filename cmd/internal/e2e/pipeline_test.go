@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// A pull request shows the plan, and the merge runs it, by accounts of their own. A plan that is refused fails the check.
+// A pull request shows the plan and its merge applies it, each with its own account. A refused plan fails the check.
 func TestPipeline(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "reviewed")
@@ -26,7 +26,7 @@ func TestPipeline(t *testing.T) {
 	p.expressions["secrets.APPLY_KUBECONFIG"] = contentOf(t, b.sandbox.kubeconfig)
 	p.expressions["secrets.PLAN_KUBECONFIG"] = contentOf(t, b.planner())
 	p.commits("bank/bank.yaml", contentOf(t, b.file()))
-	b.write(func(s *settings) { s.Image, s.Rollout = "v25.4.1", "requireBackup: 24h" }) // which the planner may not ask for
+	b.write(func(s *settings) { s.Image, s.Rollout = "v25.4.1", "requireBackup: 24h" }) // the plan account cannot query backups
 	p.commits("bank/bank.yaml", contentOf(t, b.file()))
 	code, said := p.runs("plan")
 	assert.Assert(t, code == 0 && strings.Contains(p.comment(), "usw1/reviewed-1"), "exit %d\n%s%s", code, said, p.comment())
@@ -52,8 +52,8 @@ func TestPipeline(t *testing.T) {
 	assert.Assert(t, strings.Contains(p.comment(), "zone-changed"))
 }
 
-// A pull request brings links and directories under the names of all files that the jobs ever wrote, and a former job
-// has left a comment. No job writes where a link leads, and nothing is posted but the plan.
+// A pull request adds symlinks and directories with the names of the jobs' files, and an earlier job has left a comment. No job writes
+// through a symlink, and only the plan is posted.
 func TestPipelineTrustsNoFile(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, "github.yaml")
@@ -83,7 +83,7 @@ func TestPipelineTrustsNoFile(t *testing.T) {
 	assert.Assert(t, code != 0 && p.comment() == "", "exit %d: %s\n%s", code, said, p.comment())
 }
 
-// The check ends well where nothing of the deployment changes: nobody plans or says anything.
+// If the deployment is unchanged, the check passes without a plan or a comment.
 func TestPipelineLeavesOthersAlone(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, "github.yaml")
@@ -101,7 +101,7 @@ func TestPipelineLeavesOthersAlone(t *testing.T) {
 	}
 }
 
-// A plan is cut where a comment ends, and all of it is code, whatever is in it.
+// A plan is truncated to the size limit of a comment, and is rendered as a code block whatever it contains.
 func TestPipelineCommentsLongPlans(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, "github.yaml")
@@ -116,7 +116,7 @@ func TestPipelineCommentsLongPlans(t *testing.T) {
 	comment := p.comment()
 	assert.Assert(t, len(comment) < 1<<16 && !strings.Contains(comment, "\r"), "%d bytes", len(comment))
 	lines := strings.Split(strings.TrimSpace(comment), "\n")
-	for _, line := range lines[2 : len(lines)-2] { // between a heading and the word that it goes on
+	for _, line := range lines[2 : len(lines)-2] { // between the heading and the truncation notice
 		assert.Assert(t, strings.HasPrefix(line, "    "), "%.80q", line)
 	}
 	assert.Assert(t, strings.Count(contentOf(t, filepath.Join(p.github, "summary")), "x") >= 70000)
@@ -126,7 +126,7 @@ func TestPipelineCommentsLongPlans(t *testing.T) {
 	assert.Assert(t, strings.Contains(p.comment(), "no such topology"))
 }
 
-// planner is the kubeconfig of an account that can plan, and write nothing.
+// planner returns the kubeconfig of an account that can plan but cannot write.
 func (b *bank) planner() (kubeconfig string) {
 	b.t.Helper()
 	b.grant("plan", "bank-planner")
@@ -138,7 +138,8 @@ func (b *bank) planner() (kubeconfig string) {
 			"--kubeconfig", planner.kubeconfig, "--context", cluster, "-n", b.settings.Name, "annotate", "--overwrite", "statefulset",
 			b.settings.Name, "tried=yes",
 		}
-		for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) { // the API server follows its policies by a watch
+		// the API server loads admission policies asynchronously
+		for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
 			r := subprocess.Run(b.t, exec.CommandContext(b.t.Context(), kubectlPath(b.t), patch...))
 			if r.Code != 0 && strings.Contains(r.Stderr, "only dry runs are allowed") {
 				break

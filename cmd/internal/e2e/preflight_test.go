@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// preflight is what failed and what is in doubt, as cluster/check, sorted.
+// preflight returns the checks that failed and those with warnings, as sorted cluster/check strings.
 func (b *bank) preflight(code int, args ...string) (failed, doubtful []string) {
 	b.t.Helper()
 	var document struct {
@@ -40,8 +40,7 @@ func (b *bank) preflight(code int, args ...string) (failed, doubtful []string) {
 	return slices.Compact(failed), slices.Compact(doubtful)
 }
 
-// What would stop an installation is found before it, by real API servers' answers; what may not be looked at is in
-// doubt; and nothing is changed.
+// Preflight finds the problems that would block an installation, warns about checks that it lacks permissions for, and changes nothing.
 func TestPreflight(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "preflight")
@@ -94,8 +93,8 @@ func TestPreflight(t *testing.T) {
 	b.probeEnds()
 }
 
-// probeEnds: pods that look at the network are gone afterwards, whether their image cannot be had, somebody interrupts, or nobody may
-// run commands in them; and that they could not look is never a success.
+// probeEnds checks that probe pods are deleted after a failed image pull, an interrupt or a denied exec, and that a probe that could not
+// run never counts as a success.
 func (b *bank) probeEnds() {
 	b.t.Helper()
 	b.grant("probe", "preflight-probes")
@@ -121,7 +120,7 @@ func (b *bank) probeEnds() {
 	b.noProbes()
 }
 
-// probes are the Jobs and pods of probes, in all clusters and namespaces.
+// probes returns the Jobs and pods of probes in all clusters and namespaces.
 func (b *bank) probes(ctx context.Context) (names []string, err error) {
 	chosen := metav1.ListOptions{LabelSelector: "quorate.dev/preflight=" + b.settings.Name}
 	for _, cluster := range clusterNames {
@@ -151,7 +150,7 @@ func (b *bank) noProbes() {
 	}
 }
 
-// waitForProbes waits until there is a pod in every cluster.
+// waitForProbes waits until every cluster has a probe Job and its pod.
 func (b *bank) waitForProbes() {
 	b.t.Helper()
 	var there []string
@@ -164,7 +163,7 @@ func (b *bank) waitForProbes() {
 	}
 }
 
-// preflightWithout looks with exactly the rights of its mode, and with too few.
+// preflightWithout runs preflight with exactly the permissions of its mode, and with too few.
 func (b *bank) preflightWithout(good []byte) {
 	b.t.Helper()
 	if err := os.WriteFile(b.file(), good, 0o600); err != nil {

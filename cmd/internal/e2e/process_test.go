@@ -6,7 +6,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// running is one quorate under way.
 type running struct{ *subprocess.Process }
 
 func (b *bank) start(args ...string) running {
@@ -14,7 +13,7 @@ func (b *bank) start(args ...string) running {
 	return running{subprocess.Start(b.t, b.command(b.t.Context(), args...))}
 }
 
-// startOnTerminal runs quorate on a terminal of its own, with somebody typing.
+// startOnTerminal starts quorate on a pseudo-terminal and types the given input.
 func (b *bank) startOnTerminal(typed string, args ...string) running {
 	b.t.Helper()
 	cmd := b.command(b.t.Context(), args...)
@@ -22,7 +21,7 @@ func (b *bank) startOnTerminal(typed string, args ...string) running {
 	return running{subprocess.OnTerminal(b.t, cmd, typed)}
 }
 
-// narrates waits until the narration, which begins with the journal's file, says a text.
+// narrates waits for text in the progress output, which starts with the path of the journal.
 func (r running) narrates(t *testing.T, text string) {
 	t.Helper()
 	r.WaitFor(t, ".jsonl", text)

@@ -14,9 +14,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Two clusters lose their StatefulSets, with all pods. The database is asked in those that are left: while one of them
-// lets nobody in, the missing replicas come back one at a time, and once each says that there is no quorum, together.
-// Nobody who was left goes down.
+// Two clusters lose their StatefulSets and pods, and quorate queries the surviving replicas. If exec into one of them is denied, the
+// missing replicas start one at a time. If all report that quorum is lost, they start together. No survivor restarts.
 func TestDatabaseWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "stands")
@@ -50,7 +49,7 @@ func TestDatabaseWithoutAQuorum(t *testing.T) {
 	}
 }
 
-// podsIn are the UIDs of a cluster's replicas, by their names.
+// podsIn returns the UIDs of a cluster's replica pods, by name.
 func (b *bank) podsIn(cluster string) map[string]types.UID {
 	b.t.Helper()
 	selector := "app.kubernetes.io/component=database,app.kubernetes.io/instance=" + b.settings.Name
@@ -65,7 +64,7 @@ func (b *bank) podsIn(cluster string) map[string]types.UID {
 	return out
 }
 
-// deletesSets deletes the StatefulSets of some clusters by hand, and waits until their pods have ended.
+// deletesSets waits until the pods have terminated.
 func (b *bank) deletesSets(clusters ...string) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)

@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rebuild loses a cluster, and makes an empty one under its name and context, with another certificate authority. No
-// other test may use the sandbox meanwhile.
+// rebuild replaces a cluster with an empty one that has the same name and context, but a new CA. No other test may use the sandbox
+// meanwhile.
 func (h *sandboxHandle) rebuild(t *testing.T, cluster string) {
 	t.Helper()
 	h.must(t, "rebuild", cluster, "--name", h.name)
 	assert.NilError(t, h.connect())
 }
 
-// Clusters that were rebuilt come back on a person's word: one whose region was evacuated before, and one that was
-// lost. Nobody else is taken down.
+// A rebuilt cluster rejoins only with --rebuilt, whether its region was evacuated first or lost. No other replica goes down.
 func TestRebuiltClusters(t *testing.T) {
 	t.Parallel()
 	h := formerSandbox(t)
@@ -33,7 +32,7 @@ func TestRebuiltClusters(t *testing.T) {
 	b.expect(0, "region", "evacuate", "us-east1", "--auto-approve")
 	h.rebuild(t, "use1")
 	recorded := podwatch.Record(t, h.clients, b.settings.Name)
-	b.apply() // the others go on
+	b.apply() // the other clusters still work
 	b.expect(17, "pause")
 	b.expect(17, "resume")
 	b.expect(12, "region", "restore", "us-east1", "--auto-approve")
@@ -69,7 +68,7 @@ func TestRebuiltClusters(t *testing.T) {
 	b.expect(0, "certs", "check")
 }
 
-// knowsAll: every cluster has the present UIDs of all on record.
+// knowsAll checks that every state ConfigMap has the current UIDs of all clusters.
 func (b *bank) knowsAll() {
 	b.t.Helper()
 	uids := map[string]string{}

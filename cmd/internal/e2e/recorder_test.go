@@ -18,22 +18,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recorder stands before the API servers of a sandbox, lets everything through as one user
-// who has the rights that RBAC gives him and no other, and writes down what was done.
+// recorder proxies the API servers of a sandbox, impersonates one user, and records the RBAC permissions that the requests use.
 type recorder struct {
 	mu    sync.Mutex
-	done  map[string]map[regions.Right]bool // cluster → rights that were used
-	wrote []string                          // see writes
+	done  map[string]map[regions.Right]bool // by cluster
+	wrote []string
 }
 
-// writes are the requests that could have changed something. Its user may still be at it.
+// writes returns the requests so far that could have changed an object. It is safe for concurrent use.
 func (r *recorder) writes() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.wrote)
 }
 
-// made tells whether somebody made use of a right.
 func (r *recorder) made(cluster, verb, resource string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -45,7 +43,7 @@ func (r *recorder) made(cluster, verb, resource string) bool {
 	return false
 }
 
-// as is the sandbox as one user sees it, and the record of what he does.
+// as returns a handle whose kubeconfig acts as user, and the recorder of its requests.
 func (h *sandboxHandle) as(t *testing.T, user string) (*sandboxHandle, *recorder) {
 	t.Helper()
 	r := &recorder{done: map[string]map[regions.Right]bool{}}
@@ -63,7 +61,7 @@ func (h *sandboxHandle) as(t *testing.T, user string) (*sandboxHandle, *recorder
 	return &sandboxHandle{name: h.name, kubeconfig: path, clients: h.clients}, r
 }
 
-// stand starts the way to one cluster.
+// stand starts the proxy for one cluster and returns its URL.
 func (r *recorder) stand(t *testing.T, h *sandboxHandle, cluster, user string) string {
 	t.Helper()
 	rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: h.kubeconfig}
@@ -73,7 +71,7 @@ func (r *recorder) stand(t *testing.T, h *sandboxHandle, cluster, user string) s
 		t.Fatal(err)
 	}
 	config.Impersonate = rest.ImpersonationConfig{UserName: user}
-	config.NextProtos = []string{"http/1.1"} // an upgrade needs it
+	config.NextProtos = []string{"http/1.1"} // required for connection upgrades
 	transport, err := rest.TransportFor(config)
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +101,7 @@ func (r *recorder) note(cluster string, answer *http.Response) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.done[cluster][right] = true
-	if right.Verb == "patch" && answer.StatusCode == http.StatusCreated { // authorized again, as a create
+	if right.Verb == "patch" && answer.StatusCode == http.StatusCreated { // the API server also authorizes it as a create
 		right.Verb = "create"
 		r.done[cluster][right] = true
 	}
@@ -113,7 +111,7 @@ func (r *recorder) note(cluster string, answer *http.Response) {
 	}
 }
 
-// rightOf reads a request as the API server does (k8s.io/apiserver, endpoints/request/requestinfo.go).
+// rightOf parses a request as the API server does (k8s.io/apiserver, endpoints/request/requestinfo.go).
 func rightOf(request *http.Request) (regions.Right, bool) {
 	parts := strings.Split(strings.Trim(request.URL.Path, "/"), "/")
 	var right regions.Right

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// What may never be an edit of the file is refused with exit 12, and changes nothing.
+// Each edit is refused and changes nothing in the clusters.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "refused")
@@ -45,7 +45,7 @@ func TestRefusals(t *testing.T) {
 		}
 		want := 12
 		if edit.code == "context-in-two-regions" || edit.code == "update-promise-not-kept" {
-			want = 10 // the topology alone shows it
+			want = 10 // validation of the topology alone detects it
 		}
 		if r := b.expect(want, "plan"); !strings.Contains(r.stdout+r.stderr, edit.code) {
 			t.Errorf("%s: refusal %s is not reported:\n%s%s", name, edit.code, r.stdout, r.stderr)

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// course is a run as its events tell: of a rehearsal and of the real thing alike.
+// course summarises the JSON events of a run or a rehearsal.
 type course struct {
-	Steps    []string // that ended well, sorted
-	Restarts []string // of them those that update a replica, in their order
+	Steps    []string // completed or skipped steps, sorted
+	Restarts []string // the steps that update a replica, in execution order
 	End      *rollout.Health
 }
 
@@ -36,15 +36,15 @@ func readCourse(t *testing.T, events string) course {
 			}
 		case rollout.EventHealth:
 			c.End = e.Health
-		default: // the plan, and what lies between
+		default: // the plan and intermediate events
 		}
 	}
 	slices.Sort(c.Steps)
 	return c
 }
 
-// applyAsRehearsed applies the topology, and holds the run against its rehearsal: the same steps, replicas restarted
-// in the same order, and the same state at the end. from is the topology that was applied before; empty: none.
+// applyAsRehearsed checks that the run and its rehearsal have the same steps, restart order and final health. from is the previously
+// applied topology file, if any.
 func (b *bank) applyAsRehearsed(from string) {
 	b.t.Helper()
 	args := []string{"rehearse", "--output", "json"}
@@ -61,7 +61,7 @@ func (b *bank) applyAsRehearsed(from string) {
 	}
 }
 
-// former keeps the topology as it is now, for a rehearsal of what changes.
+// former copies the current topology for `rehearse --from`, and returns the path.
 func (b *bank) former() string {
 	b.t.Helper()
 	data, err := os.ReadFile(b.file())

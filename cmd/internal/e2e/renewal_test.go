@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// renewalNote is what the Secret's annotation says of a token.
+// renewalNote is a token's entry in the annotation of the credentials Secret.
 type renewalNote struct {
 	Issued  time.Time `json:"issued"`
 	Expires time.Time `json:"expires"`
@@ -25,8 +25,8 @@ type renewalNote struct {
 
 const renewalAnnotation = "quorate.dev/credentials"
 
-// TestNameServerRenewsItsTokens, by nothing but the rights that its manifests give it: the one in the Secret of its own
-// cluster is another one soon after it became due, and opens the other cluster by itself.
+// With only the permissions of its manifests, the DNS server replaces a token in its Secret soon after renewal is due. The new token
+// alone gives access to the other cluster.
 func TestNameServerRenewsItsTokens(t *testing.T) {
 	t.Parallel()
 	in := newInsider(t, "renewal", 11)
@@ -53,7 +53,7 @@ func TestNameServerRenewsItsTokens(t *testing.T) {
 		notes["use1"].Account != "uid" {
 		t.Fatalf("the token was not renewed: %+v", notes)
 	}
-	// The kubelet brings it into the pod; a restart knows nothing but that.
+	// Simulate the kubelet updating the mounted Secret. After a restart, the server has only the new token.
 	if err := os.WriteFile(filepath.Join(in.credentials, key), after.Data[key], 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestNameServerRenewsItsTokens(t *testing.T) {
 	}
 }
 
-// keep puts what is mounted into the Secret of usw1, as a run would have some time ago, and gives back the token.
+// keep copies the mounted credentials into the Secret of usw1, as an earlier run would have, and returns the token.
 func (in *insider) keep(notes map[string]renewalNote) string {
 	in.t.Helper()
 	encoded, err := json.Marshal(notes)

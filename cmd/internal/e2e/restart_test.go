@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-// All replicas restart, each once, although the command is killed in the middle. None gets another template, and an apply has nothing to
-// do afterwards.
+// Every replica restarts exactly once, although the command is killed midway. No pod template changes, and the plan is empty afterwards.
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "again")

@@ -13,8 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TestRestrictedNamespace: where namespaces enforce Pod Security level restricted, preflight and the plan say that pods
-// as root are refused, before anything is made; and real API servers take the pods that podSecurity: restricted gives.
+// If the namespaces enforce the restricted Pod Security level, preflight and plan refuse pods that run as root before anything is
+// created. Real API servers admit the pods of podSecurity: restricted.
 func TestRestrictedNamespace(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "restricted")
@@ -45,7 +45,7 @@ func TestRestrictedNamespace(t *testing.T) {
 	b.takesOtherProfiles()
 }
 
-// takesOtherProfiles tries the pods of the other profiles in the same namespaces, with the name servers inside the clusters.
+// takesOtherProfiles runs preflight for the etcd and generic profiles, with in-cluster DNS servers, in the same namespace.
 func (b *bank) takesOtherProfiles() {
 	b.t.Helper()
 	if err := os.Mkdir(filepath.Join(b.dir, "base"), 0o700); err != nil {

@@ -61,8 +61,8 @@ func TestCancelledReplacementAndDestroy(t *testing.T) {
 	}
 }
 
-// A replacement is killed after it has deleted the PVC, and a new ResourceQuota leaves no room for the kept PVC. The replacement still
-// finishes, and the PV is listed and deleted, also with roles that cannot list PVs.
+// A replacement is killed after it has deleted the PVC, and a new ResourceQuota leaves no capacity for the retained PVC. The replacement
+// still finishes, and the PV is listed and deleted, also with roles that cannot list PVs.
 func TestRetainedVolumeWithoutClaim(t *testing.T) {
 	t.Parallel()
 	const user = "unbound-operator"

@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// opens tells whether the token that one cluster holds still opens another one.
 func (b *bank) opens(token []byte, cluster string) bool {
 	b.t.Helper()
 	review, err := b.sandbox.clients[cluster].AuthenticationV1().TokenReviews().Create(b.t.Context(),
@@ -26,7 +25,7 @@ func (b *bank) opens(token []byte, cluster string) bool {
 	return review.Status.Authenticated
 }
 
-// elsewhere gives the name servers other addresses than those of another deployment in the same clusters.
+// elsewhere avoids a conflict with the DNS servers of another deployment in the same clusters.
 func (b *bank) elsewhere() {
 	b.t.Helper()
 	data, err := os.ReadFile(b.file())
@@ -38,7 +37,7 @@ func (b *bank) elsewhere() {
 	}
 }
 
-// became is what a document of `dns credentials` says, as "cluster watches other: action", sorted.
+// became converts the JSON output of `dns credentials` to sorted "cluster watched-cluster: action" lines.
 func became(t *testing.T, document string) []string {
 	t.Helper()
 	var said struct {
@@ -55,8 +54,7 @@ func became(t *testing.T, document string) []string {
 	return out
 }
 
-// TestRevokedCredentials: those of one cluster end everywhere, those of the others go on, and new ones can be issued. So it is with
-// tokens of the account that all clusters shared in older installations.
+// Revocation invalidates the tokens that one cluster holds. The tokens of other clusters stay valid, and new ones can be issued.
 func TestRevokedCredentials(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "leaked")

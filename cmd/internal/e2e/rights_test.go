@@ -18,13 +18,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// grants are the printed objects of one cluster.
+// grants holds the roles that `quorate rbac` printed for one cluster.
 type grants struct {
 	roles        []*rbacv1.Role
 	clusterRoles []*rbacv1.ClusterRole
 }
 
-// grant makes what `quorate rbac` prints for one user, in all clusters.
+// grant creates the objects that `quorate rbac` prints for a user, in all clusters.
 func (b *bank) grant(mode, user string) map[string]*grants {
 	b.t.Helper()
 	out := map[string]*grants{}
@@ -41,7 +41,7 @@ func (b *bank) grant(mode, user string) map[string]*grants {
 	return out
 }
 
-// awaitRights waits until the API server lets the user do each of these, or none: it follows its own roles by a watch.
+// awaitRights waits until the API server allows or denies all the permissions. Its authorizer sees RBAC changes asynchronously.
 func (b *bank) awaitRights(cluster, user string, allowed bool, rights ...regions.Right) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
@@ -64,7 +64,7 @@ func (b *bank) awaitRights(cluster, user string, allowed bool, rights ...regions
 	}
 }
 
-// makesNamespaces makes the deployment's namespace everywhere, as whoever grants rights in it has to.
+// makesNamespaces creates the deployment's namespace in every cluster, which must exist before Roles are created in it.
 func (b *bank) makesNamespaces() {
 	b.t.Helper()
 	for _, cluster := range clusterNames {
@@ -75,7 +75,6 @@ func (b *bank) makesNamespaces() {
 	}
 }
 
-// create makes one printed object.
 func (b *bank) create(cluster, document string, into *grants) {
 	b.t.Helper()
 	var head metav1.TypeMeta
@@ -116,7 +115,6 @@ func (b *bank) create(cluster, document string, into *grants) {
 	}
 }
 
-// rights are all that the printed objects of a cluster give.
 func (g *grants) rights() []regions.Right {
 	var out []regions.Right
 	add := func(namespace string, rules []rbacv1.PolicyRule) {
@@ -143,21 +141,20 @@ func (g *grants) rights() []regions.Right {
 	return out
 }
 
-// unused are the printed rights that nothing done made use of, beside those that these runs cannot
-// need: for what fell out of the overlay, stuck replicas, and servers of other versions.
+// unused returns the printed permissions that no request used. It omits those that only other scenarios need.
 func (r *recorder) unused(cluster string, printed []regions.Right) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var out []string
 	for _, p := range printed {
-		used := p.Verb == "delete" || // an object that fell out of the overlay; a replica stuck at an old revision
-			// asked for by the API server itself, over WebSocket
+		used := p.Verb == "delete" || // objects removed from the overlay; replicas stuck on an old revision
+			// the API server itself checks this for WebSocket requests
 			(p.Resource == "pods/exec" || p.Resource == "pods/portforward") && p.Verb == "create" ||
-			p.Resource == "events" || // asked for while a pod is missing
-			// read where a replica's node takes no pods (TestUpgradeOfACordonedZone), or its claim is being deleted
+			p.Resource == "events" || // read while a pod is missing
+			// read if a replica's node is unschedulable (TestUpgradeWaitsForCordonedZone) or its PVC is terminating
 			p.Resource == "persistentvolumes" ||
-			p.Resource == "pods" && p.Verb == "create" || // tried by a dry run, which a drill wants to be refused
-			p.Resource == "endpointslices" && p.Verb == "list" || // servers that cannot stream lists
+			p.Resource == "pods" && p.Verb == "create" || // a drill's dry run, which must be denied
+			p.Resource == "endpointslices" && p.Verb == "list" || // API servers without streaming lists
 			p.Resource == "namespaces" && p.Verb == "patch" // dry runs and labels
 		for d := range r.done[cluster] {
 			used = used || d.Verb == p.Verb && d.Group == p.Group && d.Resource == p.Resource &&
@@ -170,8 +167,7 @@ func (r *recorder) unused(cluster string, printed []regions.Right) []string {
 	return out
 }
 
-// Every mode runs with exactly the rights that are printed for it, makes use of each, and one that is missing is
-// named before anything moves.
+// Every mode works with exactly its printed permissions and uses each of them. A missing permission is reported before anything changes.
 func TestExactlyThePrintedRights(t *testing.T) {
 	t.Parallel()
 	admin := newBank(t, sandbox(t, "gate-on"), "rights")
@@ -200,8 +196,8 @@ func TestExactlyThePrintedRights(t *testing.T) {
 	admin.watchers()
 }
 
-// certified: certificates that are lost are issued again, while the replicas run, also where somebody put a Secret back
-// and so owns its fields.
+// certified checks that lost certificates are reissued while the replicas run, even if another field manager owns the Secret's fields
+// after a restore.
 func (b *bank) certified(admin *bank) {
 	b.t.Helper()
 	secrets := admin.sandbox.clients["use1"].CoreV1().Secrets(b.settings.Name)
@@ -224,7 +220,7 @@ func (b *bank) certified(admin *bank) {
 	b.expect(0, "certs", "check")
 }
 
-// refusedWithout takes one right away, tries, and gives it back.
+// refusedWithout revokes one permission, checks the refusal and restores the permission.
 func (b *bank) refusedWithout(record *recorder, role *rbacv1.Role) {
 	b.t.Helper()
 	roles := b.sandbox.clients["use1"].RbacV1().Roles(role.Namespace)
@@ -260,7 +256,7 @@ func (b *bank) refusedWithout(record *recorder, role *rbacv1.Role) {
 	b.awaitRights("use1", "rights-apply", true, (&grants{roles: []*rbacv1.Role{role}}).rights()...)
 }
 
-// updatesWithout upgrades with rights that were printed before a run held evictions off, and is told of what is missing.
+// updatesWithout upgrades with an older Role that cannot block evictions. The run must succeed and warn once.
 func (b *bank) updatesWithout(role *rbacv1.Role) {
 	b.t.Helper()
 	less := role.DeepCopy()
@@ -283,7 +279,6 @@ func (b *bank) updatesWithout(role *rbacv1.Role) {
 	b.expectSettled()
 }
 
-// watchers plan and look with less.
 func (b *bank) watchers() {
 	b.t.Helper()
 	for _, mode := range []string{"read-only", "plan"} {
@@ -313,7 +308,7 @@ func (b *bank) watchers() {
 		for _, cluster := range clusterNames {
 			var left []string
 			for _, text := range record.unused(cluster, printed[cluster].rights()) {
-				if !strings.HasPrefix(text, "create ") { // there is nothing left to create
+				if !strings.HasPrefix(text, "create ") { // all objects already exist
 					left = append(left, text)
 				}
 			}

@@ -11,7 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Disks are left without the rights of mode volumes, and kept and deleted with exactly these.
+// Without the permissions of mode volumes, a scale-down can only leave PVCs in place. With exactly these permissions, volumes are
+// retained and deleted.
 func TestRightsOnVolumes(t *testing.T) {
 	t.Parallel()
 	const user = "disks-operator"
@@ -48,7 +49,7 @@ func TestRightsOnVolumes(t *testing.T) {
 	admin.volumesAreGone(kept[1])
 }
 
-// formerDisk is a line of `quorate volumes`.
+// formerDisk is one entry in the output of `quorate volumes`.
 type formerDisk struct{ Cluster, Claim, Volume, State string }
 
 func (b *bank) formerDisks() []formerDisk {

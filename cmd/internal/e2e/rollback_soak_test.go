@@ -11,7 +11,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Once an upgrade is final, the former version is refused before anything moves.
 func TestNoWayBackFromAFinalVersion(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "final")
@@ -23,7 +22,7 @@ func TestNoWayBackFromAFinalVersion(t *testing.T) {
 	assert.DeepEqual(t, b.refusals(), []string{"finalized"})
 }
 
-// An upgrade waits for a backup: one that the database knows of, or one that a command tells of.
+// The backup is reported either by the database or by rollout.backupCommand.
 func TestRequireBackup(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "backed")
@@ -43,7 +42,7 @@ func TestRequireBackup(t *testing.T) {
 		s.Image, s.Rollout = "v25.4.2", "requireBackup: 24h\n    backupCommand: [./last-backup]"
 	})
 	assert.DeepEqual(t, b.plan().Unasked, []string{"rollout.backupCommand"})
-	b.expect(12, "apply", "--auto-approve") // there is no such file yet
+	b.expect(12, "apply", "--auto-approve") // the timestamp file does not exist yet
 	tells(time.Now().Add(-25 * time.Hour))
 	b.expect(12, "plan", "--run-backup-command")
 	tells(time.Now().Add(-23 * time.Hour))

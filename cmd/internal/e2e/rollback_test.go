@@ -17,7 +17,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refusals are the codes for which a plan may not run.
 func (b *bank) refusals() []string {
 	b.t.Helper()
 	var codes []string
@@ -27,7 +26,7 @@ func (b *bank) refusals() []string {
 	return codes
 }
 
-// script writes a program into the deployment's directory.
+// script writes an executable script to the deployment's directory and returns its path.
 func (b *bank) script(name, text string) string {
 	b.t.Helper()
 	path := filepath.Join(b.dir, name)
@@ -35,8 +34,8 @@ func (b *bank) script(name, text string) string {
 	return path
 }
 
-// An upgrade that fails is taken back, as the topology asks, and somebody hears of both. The same file is not run again
-// by itself; a mended one is, and what there was before that can be put back too.
+// With onFailure: rollback, a failed upgrade is rolled back, and both events are notified. The same topology is then refused. A fixed one
+// is applied, and can be rolled back manually.
 func TestRollback(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "back")
@@ -46,14 +45,14 @@ func TestRollback(t *testing.T) {
 	tell := b.script("tell", "cat >> "+heard)
 	b.write(func(s *settings) { s.Image, s.Timeout = "broken", "20s" })
 	b.killedOnItsWayBack("apply", "--auto-approve", "--notify-command", tell)
-	b.expect(1, "apply", "--auto-approve", "--notify-command", tell) // goes on with that
+	b.expect(1, "apply", "--auto-approve", "--notify-command", tell) // resumes the rollback
 	assert.DeepEqual(t, heardOf(t, heard), []session.Happening{session.HappeningFailed, session.HappeningDone})
 	assert.DeepEqual(t, b.refusals(), []string{"taken-back"})
 	b.expect(12, "apply", "--auto-approve")
-	b.expect(0, "release", "--auto-approve", "use1")                // runs nothing of the file
+	b.expect(0, "release", "--auto-approve", "use1")                // does not apply the topology file
 	b.expect(0, "release", "--auto-approve", "use1", "--take-back") // the alias of --undo
 	assert.DeepEqual(t, b.refusals(), []string{"taken-back"})
-	b.settings.Image = "v25.4.0" // as before
+	b.settings.Image = "v25.4.0" // the original image
 	b.expectSettled()
 
 	b.write(func(s *settings) { s.Image, s.Timeout = "v25.4.1", patient })
@@ -63,7 +62,7 @@ func TestRollback(t *testing.T) {
 	b.expect(0, "rollback", "--auto-approve")
 	b.settings.Image = "v25.4.0"
 	b.expectSettled()
-	b.expect(0, "rollback", "--auto-approve") // the same command once more goes no further back
+	b.expect(0, "rollback", "--auto-approve") // repeating the command does not roll back further
 	b.expectSettled()
 	b.expect(10, "rollback", "--auto-approve", "--to", "nothing")
 	b.expect(0, "apply", "--auto-approve", "--reapply")
@@ -72,7 +71,7 @@ func TestRollback(t *testing.T) {
 	b.expectEmpty()
 }
 
-// killedOnItsWayBack kills a command as soon as all clusters know of the run that takes back what failed.
+// killedOnItsWayBack kills a command as soon as all clusters have recorded its rollback run.
 func (b *bank) killedOnItsWayBack(args ...string) {
 	b.t.Helper()
 	run := b.start(args...)
@@ -91,7 +90,6 @@ func (b *bank) killedOnItsWayBack(args ...string) {
 	run.Wait()
 }
 
-// heardOf are the events that somebody was told of.
 func heardOf(t *testing.T, file string) []session.Happening {
 	t.Helper()
 	data, err := os.ReadFile(file)

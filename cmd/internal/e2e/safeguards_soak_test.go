@@ -63,7 +63,7 @@ func TestRecreatingAStatefulSetIsPrechecked(t *testing.T) {
 	b.awaitRefusal("write-denied", "use1", "euw1")
 }
 
-// A ResourceQuota or a policy that came after the objects admits them, but not their replacements.
+// A ResourceQuota or a policy that was created after the objects tolerates them, but denies their replacements.
 func TestRecreationThatWouldBeDeniedIsRefused(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "recreation")

@@ -27,10 +27,10 @@ type sandboxHandle struct {
 	once       sync.Once
 	err        error
 	reserved   sync.Mutex
-	names      sync.Map // of the deployments in it, each with the test that made it
+	names      sync.Map // deployment name → test name
 }
 
-// claim fails the test if another one has a deployment of that name, so the same namespaces, in this sandbox.
+// claim fails the test if another test uses the same deployment name, and therefore the same namespaces, in this sandbox.
 func (h *sandboxHandle) claim(t *testing.T, deployment string) {
 	t.Helper()
 	if other, taken := h.names.LoadOrStore(deployment, t.Name()); taken && other != t.Name() {
@@ -38,7 +38,7 @@ func (h *sandboxHandle) claim(t *testing.T, deployment string) {
 	}
 }
 
-// sandbox starts a sandbox once for all tests that name it.
+// sandbox returns the named sandbox, and starts it on first use.
 func sandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 	t.Helper()
 	shared.mu.Lock()
@@ -55,12 +55,12 @@ func sandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 	return h
 }
 
-// kubernetesVersion is that of the test sandboxes, as `sandbox up --kubernetes` takes it: empty for the newest.
+// kubernetesVersion is the value for `sandbox up --kubernetes`. Empty means the newest version.
 var kubernetesVersion = os.Getenv("QUORATE_KUBERNETES")
 
-// formerSandbox is one of Kubernetes as it was: its network enforces no policies, and the gates are off that are on by
-// default since 1.35 and 1.37. A version that copies no zones has no gate for it either, or has it off, and would not
-// start with one that it does not know. One test at a time has it, and may do with its clusters what it likes.
+// formerSandbox gives the test exclusive use of a sandbox that behaves like older Kubernetes. It enforces no NetworkPolicies, and
+// disables the feature gates that are on by default since 1.35 and 1.37. The zone label gate is omitted for older versions, where it is
+// either off or unknown and would prevent startup.
 func formerSandbox(t *testing.T) *sandboxHandle {
 	t.Helper()
 	gates := "MaxUnavailableStatefulSet=false"
@@ -72,21 +72,21 @@ func formerSandbox(t *testing.T) *sandboxHandle {
 	return h
 }
 
-// reserve keeps other tests that reserve the sandbox out of it until the test ends.
+// reserve blocks other tests that reserve the sandbox until this test finishes.
 func (h *sandboxHandle) reserve(t *testing.T) {
 	t.Helper()
 	h.reserved.Lock()
 	t.Cleanup(h.reserved.Unlock)
 }
 
-// forgetsAfter has the database copy the data of a replica anew that was away for that long, until the test ends.
+// forgetsAfter sets how long a replica can be down before the simulated database re-replicates its data, until the test finishes.
 func (h *sandboxHandle) forgetsAfter(t *testing.T, long string) {
 	t.Helper()
 	h.must(t, "db", "set", "--name", h.name, "--dead-after", long)
 	t.Cleanup(func() { h.must(t, "db", "set", "--name", h.name, "--dead-after", "5m") })
 }
 
-// locality is how a replica may learn its zone there, unless a test says otherwise.
+// locality returns the value of locality.zone that this sandbox supports.
 func (h *sandboxHandle) locality() string {
 	if strings.Contains(h.name, "gate-off") || regions.IsBeforeZoneCopy(kubernetesVersion) {
 		return "none"
@@ -102,7 +102,7 @@ func (h *sandboxHandle) up(args []string) error {
 	if _, err := h.command(up...); err != nil {
 		return err
 	}
-	// Nothing is gained by waiting for what is played.
+	// Keep the simulated delays short.
 	if _, err := h.command("db", "set", "--name", h.name, "--start-delay", "50ms", "--termination-delay", "50ms", "--under-replicated-for",
 		"100ms"); err != nil {
 		return err
@@ -115,7 +115,6 @@ func (h *sandboxHandle) up(args []string) error {
 	return h.connect()
 }
 
-// connect makes a client for each cluster.
 func (h *sandboxHandle) connect() error {
 	h.clients = map[string]kubernetes.Interface{}
 	for _, cluster := range clusterNames {
@@ -133,7 +132,7 @@ func (h *sandboxHandle) connect() error {
 	return nil
 }
 
-// command runs the sandbox binary and returns what it printed on standard output.
+// command returns the command's standard output.
 func (h *sandboxHandle) command(args ...string) (string, error) {
 	return subprocess.Output(exec.Command(shared.sandbox, args...))
 }
@@ -155,8 +154,8 @@ func (w *world) downAll() {
 	}
 }
 
-// inits are the replicas (cluster/namespace/pod) in which a database of the
-// namespace was initialised, over all databases that were ever founded there.
+// inits returns the replicas (cluster/namespace/pod) that accepted an init command, across all databases ever bootstrapped in the
+// namespace.
 func (h *sandboxHandle) inits(t *testing.T, namespace string) []string {
 	t.Helper()
 	var world struct {

@@ -9,9 +9,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// TestScripts drives the commands that need clusters, each script in a fresh
-// directory and a namespace of its own. `exits CODE quorate …` holds the documented
-// exit code.
+// TestScripts tests the commands that need clusters. Each script has its own directory and namespace. `exits CODE quorate …` asserts the
+// documented exit code.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	h := sandbox(t, "gate-on")

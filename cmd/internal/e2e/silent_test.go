@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// While a cluster does not answer, what disturbs nobody is done in the others, once, and updates are held back: the
-// quorum would be lost. When it answers again, the same command ends the upgrade, also if another outage comes in
-// between.
+// While a cluster is unreachable, non-disruptive steps run once in the others, and updates are deferred because they would lose quorum.
+// When the cluster returns, the same command finishes the upgrade, even if a second outage interrupts it.
 func TestClusterStopped(t *testing.T) {
 	t.Parallel()
 	h := formerSandbox(t)
@@ -53,7 +52,8 @@ func TestClusterStopped(t *testing.T) {
 	}
 }
 
-// goesOnWithout: a cluster is silent for longer than a run waits. The same command does what can be done without it.
+// goesOnWithout keeps a cluster unreachable beyond the timeout. The command must then start a second run for the steps that do not need
+// it.
 func (b *bank) goesOnWithout(h *sandboxHandle, cluster string) {
 	b.t.Helper()
 	b.write(func(s *settings) { s.Image, s.Timeout = "v25.4.2", "20s" })
@@ -71,7 +71,6 @@ func (b *bank) goesOnWithout(h *sandboxHandle, cluster string) {
 	b.expectSettled()
 }
 
-// begun counts the runs that began on this machine.
 func (b *bank) begun() int {
 	n := 0
 	for _, e := range b.journals() {

@@ -23,22 +23,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// form is one way in which people install CockroachDB in one cluster.
+// form is one way of installing CockroachDB in a single cluster.
 type form struct {
 	stray
-	edits  []string // pairs of old and new text that make it of the manifests
-	copies bool     // the pods copy their certificates as they start
+	edits  []string // pairs of old and new text, applied to the manifests
+	copies bool     // the pods copy their certificates at startup
 }
 
-// withoutCertificates is cloud/kubernetes/cockroachdb-statefulset.yaml of cockroachdb/cockroach.
+// withoutCertificates yields cloud/kubernetes/cockroachdb-statefulset.yaml of cockroachdb/cockroach.
 var withoutCertificates = []string{
 	"--certs-dir /cockroach/cockroach-certs", "--insecure", ", scheme: HTTPS", "",
 	"        - {name: certs, mountPath: /cockroach/cockroach-certs}\n", "",
 	"      - {name: certs, secret: {secretName: cockroachdb.node, defaultMode: 256}}\n", "",
 }
 
-// chartInOneCluster is the chart without conf.join, and chartCertificates with tls.certs.provided (cockroachdb/helm-charts,
-// cockroachdb/templates/statefulset.yaml, commit 01de5200).
+// helmSingleClusterEdits yields the chart without conf.join, and helmProvidedCertsEdits the chart with tls.certs.provided
+// (cockroachdb/helm-charts, cockroachdb/templates/statefulset.yaml, commit 01de5200).
 var (
 	chartInOneCluster = []string{
 		"replicas: 1", "replicas: 3", "JOIN", "${STATEFULSET_NAME}-0.${STATEFULSET_FQDN}:26257," +
@@ -70,7 +70,7 @@ var forms = []form{
 	},
 }
 
-// TestSpread: CockroachDB goes from one cluster to three regions by one command, which is killed while the data spreads.
+// One command expands CockroachDB from one cluster to three regions, although it is killed while the data is rebalanced.
 func TestSpread(t *testing.T) {
 	t.Parallel()
 	for _, f := range forms {
@@ -89,7 +89,7 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-// spreader is such a database on its way.
+// spreader is a single-cluster CockroachDB that the test adopts and expands.
 type spreader struct {
 	*adopted
 	form      form
@@ -108,7 +108,7 @@ func newSpreading(t *testing.T, f form) spreader {
 
 func (s spreader) zone() string { return s.settings.Name + ".db.example.com" }
 
-// installed: three nodes serve in usw1.
+// installed starts three ready nodes in usw1.
 func (s spreader) installed() {
 	s.t.Helper()
 	s.kubectl("usw1", "", "create", "namespace", s.namespace)
@@ -137,7 +137,7 @@ func (s spreader) awaitThree(holds func(corev1.Pod) bool) {
 		}))
 }
 
-// takenOver: the topology that the test names from now on is the one with three regions.
+// takenOver adopts the database and makes the three-region topology the current one.
 func (s spreader) takenOver() {
 	s.t.Helper()
 	r := s.expect(0, "adopt", "--name", s.settings.Name, "--zone", s.zone(), "--output-dir", s.dir, "--namespace", s.namespace,
@@ -154,7 +154,7 @@ func (s spreader) takenOver() {
 	s.swap()
 }
 
-// swap exchanges the two topologies.
+// swap exchanges topology.yaml and spread.yaml.
 func (s spreader) swap() {
 	s.t.Helper()
 	other, aside := filepath.Join(s.dir, "spread.yaml"), filepath.Join(s.dir, "aside")
@@ -166,7 +166,6 @@ func (s spreader) swap() {
 // allowScaleDown lets a plan remove the third replica of the original cluster: `adopt` enables scale-in protection.
 const allowScaleDown = "--allow-removal=usw1"
 
-// spreadPlan returns the plan, which must exit with the given code.
 func (s spreader) spreadPlan(code int) *planner.Plan {
 	s.t.Helper()
 	plan, err := planner.Decode([]byte(s.expect(code, "plan", "--output", "json", allowScaleDown).stdout))
@@ -184,7 +183,8 @@ func (s spreader) refused() []string {
 	return slices.Compact(slices.Sorted(slices.Values(out)))
 }
 
-// renews: nothing begins until people have given all clusters a certificate for the names that the refusal lists.
+// renews checks that the expansion is refused until every cluster has a certificate for the new DNS names, and provides these
+// certificates.
 func (s spreader) renews() {
 	s.t.Helper()
 	assert.DeepEqual(s.t, s.refused(), []string{"euw1 secret-missing", "use1 secret-missing", "usw1 certificate-names"})
@@ -212,7 +212,7 @@ func (s spreader) renews() {
 	}
 }
 
-// spreads: one command takes it there, and no region may fail before the data is spread.
+// spreads runs the expansion. Status must not report that the loss of a region is tolerated until the data is rebalanced.
 func (s spreader) spreads() {
 	s.t.Helper()
 	s.expect(12, "apply", "--auto-approve") // scale-in protection
@@ -261,7 +261,7 @@ func (s spreader) spreads() {
 	}
 }
 
-// databaseID is what `quorate sql` hears in a cluster, whichever name the replica has.
+// databaseID queries the database's cluster ID with `quorate sql` in the given cluster.
 func (s spreader) databaseID(cluster string) string {
 	s.t.Helper()
 	return s.expect(0, "sql", "--cluster", cluster, "-e", "SELECT crdb_internal.cluster_id()").stdout

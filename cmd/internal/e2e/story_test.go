@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The whole story on one deployment; thoroughly, on clusters as they were before 1.35, too.
+// One deployment is installed, upgraded and scaled up. Soak runs repeat this on clusters that behave like Kubernetes before 1.35.
 func TestStory(t *testing.T) {
 	t.Parallel()
 	gates := map[string]func(*testing.T) *sandboxHandle{"gate-on": func(t *testing.T) *sandboxHandle { return sandbox(t, "gate-on") }}
@@ -36,7 +36,7 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// installs: region order, exactly one init, names, nothing left to do.
+// installs checks that the regions start in order, the database is initialised exactly once, and the plan is then empty.
 func (b *bank) installs() {
 	b.t.Helper()
 	b.expect(2, "plan", "--detailed-exitcode")
@@ -62,7 +62,7 @@ func (b *bank) installs() {
 	b.expectEmpty()
 }
 
-// upgrades: the canary first, one at a time over all clusters, judged causally.
+// upgrades checks that the canary is updated first, and that at most one replica is down across all clusters.
 func (b *bank) upgrades() {
 	b.t.Helper()
 	before := len(b.journals())
@@ -70,7 +70,7 @@ func (b *bank) upgrades() {
 	former := b.former()
 	b.write(func(s *settings) { s.Image = "v25.4.1" })
 	kept := regions.FailureZone
-	if b.settings.Locality == "none" { // the database does not know its zones
+	if b.settings.Locality == "none" { // the database does not know its availability zones
 		kept = regions.FailureNode
 	}
 	for _, step := range b.plan().Steps {
@@ -96,7 +96,7 @@ func (b *bank) upgrades() {
 	b.expectEmpty()
 }
 
-// scalesOut: an edit of the file adds replicas, nothing restarts.
+// scalesOut checks that adding replicas restarts none of the existing ones.
 func (b *bank) scalesOut() {
 	b.t.Helper()
 	recorded := podwatch.Record(b.t, b.sandbox.clients, b.settings.Name)

@@ -16,11 +16,11 @@ import (
 
 const stubCorefile = ".:53 {\n    errors\n    kubernetes cluster.local\n    forward . /etc/resolv.conf\n    loop\n}\n"
 
-// stubCache is the Corefile of a cache on the nodes that does not ask the cluster's DNS for names of others.
+// stubCache configures a node-local cache that bypasses the cluster's DNS service for external names.
 const stubCache = "cluster.local:53 {\n    bind 169.254.20.10\n    forward . 10.96.0.10\n}\n.:53 {\n    bind 169.254.20.10\n    forward " +
 	". /etc/resolv.conf\n}\n"
 
-// systemConfig makes a ConfigMap of kube-system until the test ends.
+// systemConfig deletes the ConfigMap again when the test finishes.
 func (b *bank) systemConfig(cluster, name string, data map[string]string) {
 	b.t.Helper()
 	api := b.sandbox.clients[cluster].CoreV1().ConfigMaps("kube-system")
@@ -35,7 +35,7 @@ func (b *bank) systemConfig(cluster, name string, data map[string]string) {
 	})
 }
 
-// system is one key of a ConfigMap of kube-system; "" where there is none.
+// system returns "" if the ConfigMap or the key does not exist.
 func (b *bank) system(cluster, name, key string) string {
 	b.t.Helper()
 	object, err := b.sandbox.clients[cluster].CoreV1().ConfigMaps("kube-system").Get(b.t.Context(), name, metav1.GetOptions{})
@@ -45,8 +45,8 @@ func (b *bank) system(cluster, name, key string) string {
 	return object.Data[key]
 }
 
-// TestStub writes the entry into three flavours of DNS with exactly the rights that are printed for it, tells when
-// another hand was there, and takes it out again.
+// With exactly the printed permissions, `dns stub` adds the stub domain to three kinds of DNS configuration, detects external edits, and
+// removes the entry again.
 func TestStub(t *testing.T) {
 	t.Parallel()
 	admin := newBank(t, sandbox(t, "gate-on"), "stub")
@@ -118,7 +118,7 @@ func TestStub(t *testing.T) {
 	}
 }
 
-// stubStates are how the entry stands in the DNS of each cluster, caches left out.
+// stubStates returns the state of the entry in each cluster's DNS service, ignoring node-local caches.
 func (b *bank) stubStates(code int) map[string]stub.State {
 	b.t.Helper()
 	var doc view.Stub
@@ -132,7 +132,7 @@ func (b *bank) stubStates(code int) map[string]stub.State {
 	return states
 }
 
-// editStub writes the Corefile of usw1 as another hand would.
+// editStub simulates an external edit in usw1.
 func (b *bank) editStub(text string) {
 	b.t.Helper()
 	api := b.sandbox.clients["usw1"].CoreV1().ConfigMaps("kube-system")

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// What somebody applied with kubectl, made again with it, or restored from a backup is taken over whole: nobody is restarted by that, and
-// the next versions need no flag.
+// quorate takes full ownership of objects that were applied or recreated with kubectl, or restored from a backup. This restarts no pod,
+// and later updates need no flag.
 func TestTakeoverIsWhole(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "whole")
@@ -38,7 +38,7 @@ func TestTakeoverIsWhole(t *testing.T) {
 	written := b.saves("euw1", own...)
 	b.write(func(s *settings) { s.Image = "v25.4.1" })
 	b.apply()
-	b.restores("euw1", written, own...) // so that what quorate wrote down there is old
+	b.restores("euw1", written, own...) // makes the state in that cluster stale
 	b.expect(0, "plan")
 	b.moreMemory()
 	b.apply()
@@ -50,8 +50,8 @@ func TestTakeoverIsWhole(t *testing.T) {
 	b.expectEmpty()
 }
 
-// writtenByOthers: in one cluster the objects are deleted around the pods and applied with kubectl, in one they are
-// applied from the server's side as they are, and in one they are deleted and restored from a backup.
+// writtenByOthers orphan-deletes the objects and applies them client-side in use1, applies them server-side in usw1, and restores them
+// from a backup in euw1.
 func (b *bank) writtenByOthers() {
 	b.t.Helper()
 	rendered := filepath.Join(b.dir, "rendered")
@@ -63,7 +63,7 @@ func (b *bank) writtenByOthers() {
 	b.restores("euw1", b.saves("euw1", objects...), objects...)
 }
 
-// plansToTakeOver: the plan says from whom it takes which objects over, by cluster, and does nothing else.
+// plansToTakeOver checks that the plan only transfers field ownership, and names the previous manager in each cluster.
 func (b *bank) plansToTakeOver(from map[string]string) {
 	b.t.Helper()
 	plan := b.plan()
@@ -82,7 +82,6 @@ func (b *bank) plansToTakeOver(from map[string]string) {
 	}
 }
 
-// moreMemory changes the resources of every replica.
 func (b *bank) moreMemory() {
 	b.t.Helper()
 	topology, err := os.ReadFile(b.file())
@@ -94,26 +93,24 @@ func (b *bank) moreMemory() {
 	}
 }
 
-// saves gives objects of the deployment as a backup has them.
 func (b *bank) saves(cluster string, objects ...string) string {
 	b.t.Helper()
 	return restorable(b.t, b.byKubectl(cluster, "", append([]string{"get", "-o", "json", "-n", b.settings.Name}, objects...)...))
 }
 
-// restores deletes objects around their pods, and makes them again from a backup.
+// restores deletes objects with --cascade=orphan and recreates them from a backup.
 func (b *bank) restores(cluster, backup string, objects ...string) {
 	b.t.Helper()
 	b.byKubectl(cluster, "", append([]string{"delete", "--cascade=orphan", "-n", b.settings.Name}, objects...)...)
 	b.byKubectl(cluster, backup, "create", "--field-manager", "velero-server", "-f", "-")
 }
 
-// byKubectl runs kubectl in one cluster.
 func (b *bank) byKubectl(cluster, stdin string, args ...string) string {
 	b.t.Helper()
 	return b.sandbox.kubectl(b.t, stdin, append([]string{"--context", cluster}, args...)...)
 }
 
-// restorable is a list of objects as a backup tool creates them again: without what belonged to the old ones, and with a label of its own.
+// restorable strips status and server-set metadata from a JSON list of objects and adds a backup label, as Velero does.
 func restorable(t *testing.T, list string) string {
 	t.Helper()
 	var objects map[string]any

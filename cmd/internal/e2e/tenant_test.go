@@ -23,7 +23,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// tenant is an account that may write in the deployment's namespace of one cluster, and nowhere else.
+// tenant is an account that can write only in the deployment's namespace of one cluster.
 type tenant struct {
 	*bank
 	cluster string
@@ -60,7 +60,7 @@ func newTenant(b *bank, cluster string) *tenant {
 	return &tenant{b, cluster, client}
 }
 
-// writes changes the record and the Lease of its cluster, and the StatefulSet's mark.
+// writes modifies the cluster's state ConfigMap, the term on its Lease and the epoch on its StatefulSet.
 func (t *tenant) writes(change func(*corev1.ConfigMap), term regions.Term) {
 	t.t.Helper()
 	ctx, namespace, name := t.t.Context(), t.settings.Name, regions.RecordName(t.settings.Name)
@@ -81,7 +81,7 @@ func (t *tenant) writes(change func(*corev1.ConfigMap), term regions.Term) {
 	assert.NilError(t.t, err)
 }
 
-// squats holds the Lease of its cluster until the returned function is called.
+// squats holds the cluster's Lease until the returned function is called.
 func (t *tenant) squats() (end func()) {
 	t.t.Helper()
 	ctx, cancel := context.WithCancel(t.t.Context())
@@ -92,7 +92,7 @@ func (t *tenant) squats() (end func()) {
 		lease, err := leases.Get(ctx, regions.RecordName(t.settings.Name), metav1.GetOptions{})
 		if err == nil {
 			lease.Spec.HolderIdentity, lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &holder, &now, &seconds
-			_, _ = leases.Update(ctx, lease, metav1.UpdateOptions{}) // a run may have written meanwhile
+			_, _ = leases.Update(ctx, lease, metav1.UpdateOptions{}) // may conflict with a run's write
 		}
 	}
 	hold()
@@ -117,8 +117,8 @@ func document(t *testing.T, v any) string {
 	return string(text)
 }
 
-// Whoever may write in the deployment's namespace of one cluster decides nothing in the others, stops no run, and has
-// nothing deleted elsewhere.
+// Write access to the deployment's namespace in one cluster is not enough to control other clusters, block a run or get objects deleted
+// elsewhere.
 func TestOneNamespaceDecidesNothingElsewhere(t *testing.T) {
 	t.Parallel()
 	b, other := newBank(t, sandbox(t, "gate-on"), "tenanted"), newBank(t, sandbox(t, "gate-on"), "neighbour")

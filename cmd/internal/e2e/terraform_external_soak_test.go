@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// external asks as the provider does: with the query on standard input, and the environment of Terraform.
+// external invokes quorate as the external provider does, with the query on standard input and Terraform's environment.
 func (b *bank) external(query string, environment ...string) subprocess.Result {
 	b.t.Helper()
 	cmd := exec.CommandContext(b.t.Context(), shared.quorate, "terraform", "external")
@@ -23,8 +23,8 @@ func (b *bank) external(query string, environment ...string) subprocess.Result {
 	return subprocess.Run(b.t, cmd)
 }
 
-// TestTerraformExternal holds the answers against what the data source asks of its program, in the order of its documentation
-// (github.com/hashicorp/terraform-provider-external, docs/data-sources/external.md, "External Program Protocol").
+// The checks follow the order of the data source's documentation (github.com/hashicorp/terraform-provider-external,
+// docs/data-sources/external.md, "External Program Protocol").
 func TestTerraformExternal(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "queried")
@@ -37,15 +37,15 @@ func TestTerraformExternal(t *testing.T) {
 		r := b.external(query)
 		assert.Equal(t, r.Code, 0, r.Stderr)
 		answer := map[string]string{}
-		assert.NilError(t, json.Unmarshal([]byte(r.Stdout), &answer)) // one object, whose values are strings
+		assert.NilError(t, json.Unmarshal([]byte(r.Stdout), &answer)) // one object with string values
 		return answer
 	}
 
-	// All of standard input is read, however much it is, and is one object.
+	// The program reads all of standard input, which must be one object.
 	assert.Equal(t, b.external(query+strings.Repeat(" ", 1<<19)).Code, 0)
 	assert.Equal(t, b.external(query+query).Code, 10)
 
-	// The answer is what the configuration goes on with.
+	// The result is available to the rest of the configuration.
 	now := ask()
 	assert.Equal(t, now["needs_change"], "false", now["summary"])
 	assert.Equal(t, now["survives"], "region")
@@ -54,15 +54,15 @@ func TestTerraformExternal(t *testing.T) {
 	assert.Equal(t, changed["needs_change"], "true")
 	assert.Assert(t, changed["wanted"] != now["wanted"])
 
-	// An error is a message for people on the standard error, and an exit code.
+	// An error is a human-readable message on standard error and a non-zero exit code.
 	r := b.external(`{"topology": "none.yaml"}`)
 	assert.Assert(t, r.Code != 0 && r.Stdout == "" && strings.Contains(r.Stderr, "none.yaml"), "%+v", r)
 
-	// The environment of Terraform is the program's.
+	// The program inherits Terraform's environment.
 	r = b.external(fmt.Sprintf(`{"topology": %q}`, b.file()), "KUBECONFIG="+asker.kubeconfig)
 	assert.Assert(t, r.Code == 0 && strings.Contains(r.Stdout, `"silent":""`), "%+v", r)
 
-	// It has no effect that could be observed, and may run as often as somebody likes.
+	// The program has no observable side effects, so it can run any number of times.
 	assert.DeepEqual(t, ask(), changed)
 	assert.Equal(t, len(record.writes()), 0, "%q", record.writes())
 }

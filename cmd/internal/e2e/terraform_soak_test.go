@@ -12,7 +12,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Two deployments of one configuration are installed and taken away at the same time, through the same clusters.
+// One configuration installs and destroys two deployments concurrently in the same clusters.
 func TestTerraformInParallel(t *testing.T) {
 	t.Parallel()
 	program := os.Getenv("QUORATE_TERRAFORM")

@@ -18,14 +18,14 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// terraform is a configuration in a directory of its own that has the module of docs/examples.
+// terraform is a temporary configuration that uses the module in docs/examples.
 type terraform struct {
 	bank    *bank
 	dir     string
 	program string
 }
 
-// root is what a user writes. A sensitive value hides what quorate says.
+// root is the user's configuration. The sensitive value makes Terraform hide quorate's output.
 const root = `module "bank" {
   source     = "./quorate"
   topology   = %q
@@ -61,14 +61,14 @@ func (tf *terraform) must(args ...string) string {
 	return r.Stdout
 }
 
-// runs are how often quorate has run something: each run has a journal.
+// runs counts the journal files, of which each run has one.
 func (tf *terraform) runs() int {
 	files, err := filepath.Glob(filepath.Join(tf.bank.dir, "state", "quorate", "*", "*.jsonl"))
 	assert.NilError(tf.bank.t, err)
 	return len(files)
 }
 
-// Terraform installs a deployment, rolls out changes, goes on after an interrupt, and takes it away again.
+// Terraform installs a deployment, rolls out a change, resumes after an interrupt, and destroys the deployment.
 func TestTerraform(t *testing.T) {
 	t.Parallel()
 	program := os.Getenv("QUORATE_TERRAFORM")
@@ -101,13 +101,13 @@ func TestTerraform(t *testing.T) {
 	assert.NilError(t, interrupted.Signal(syscall.SIGINT))
 	assert.Assert(t, interrupted.Wait() != 0)
 	assert.Assert(t, strings.Contains(tf.must("plan"), "tainted"))
-	tf.must("apply", "-auto-approve") // goes on
+	tf.must("apply", "-auto-approve") // resumes the upgrade
 	b.expectSettled()
 	b.expectEmpty()
 
 	tf.must("destroy", "-auto-approve")
 	b.expect(0, "destroy", "--auto-approve")
-	tf.must("apply", "-auto-approve") // the same database is back
+	tf.must("apply", "-auto-approve") // reinstalls the same database
 	b.expectSettled()
 	tf.must("destroy", "-auto-approve")
 }

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// An upgrade to the next release leaves the way back open for as long as the topology says, and `quorate finalize` ends that. A new
-// database has as many voters as its promises are counted with.
+// An upgrade to the next release can be rolled back until finalizeAfter elapses or `quorate finalize` runs. A new database has the number
+// of voters that its survival goal assumes.
 func TestUpgradeIsFinalizedLater(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "later")

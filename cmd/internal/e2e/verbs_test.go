@@ -20,13 +20,13 @@ import (
 
 // requestCount counts the requests to a sandbox's API servers, by method.
 type requestCount struct {
-	sandbox *sandboxHandle // the same one, reached through the counters
+	sandbox *sandboxHandle // the same sandbox, reached through the proxies
 
 	mu     sync.Mutex
 	counts map[string]int
 }
 
-// countRequests puts a counter before every API server, for as long as the test lasts.
+// countRequests runs a counting proxy for every API server until the test finishes.
 func countRequests(t *testing.T, h *sandboxHandle) *requestCount {
 	t.Helper()
 	c := &requestCount{counts: map[string]int{}}
@@ -46,8 +46,7 @@ func countRequests(t *testing.T, h *sandboxHandle) *requestCount {
 	return c
 }
 
-// verb is what a request asks for: its method, except that a question about one's own rights, which is
-// posted and stores nothing, says so.
+// verb returns the HTTP method. Self-subject access reviews get their own value, because they are POSTs that store nothing.
 func verb(r *http.Request) string {
 	if r.Method == http.MethodPost && strings.HasPrefix(path.Base(r.URL.Path), "selfsubject") {
 		return "may I"
@@ -55,7 +54,7 @@ func verb(r *http.Request) string {
 	return r.Method
 }
 
-// before serves one API server's clients on loopback, with the sandbox's credentials.
+// before proxies one API server on loopback with the sandbox's credentials, and returns the URL.
 func (c *requestCount) before(t *testing.T, kubeconfig, cluster string) string {
 	t.Helper()
 	rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: kubeconfig}
@@ -83,7 +82,7 @@ func (c *requestCount) before(t *testing.T, kubeconfig, cluster string) string {
 	return server.URL
 }
 
-// verbs are the methods that were used so far, sorted.
+// verbs returns the verbs of all requests so far, sorted.
 func (c *requestCount) verbs() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// awaitUp waits until a pod serves, or does not.
+// awaitUp waits until a pod's readiness equals ready. A missing or terminating pod counts as not ready.
 func (b *bank) awaitUp(cluster, name string, up bool) {
 	b.t.Helper()
 	b.await(name+" of "+cluster, func(ctx context.Context) (bool, error) {

@@ -1,47 +1,48 @@
-// Package failure says of what kind an error is, from which the exit code follows, and what to do next.
+// Package failure defines the error kinds that determine the exit code: [InvalidInputError], [UnsafePlanError] and
+// [UnreachableClustersError]. [WithHint] attaches a next step to an error.
 package failure
 
-// InvalidInput is bad usage, a bad topology, a bad base.
+// InvalidInput reports invalid usage, an invalid topology or an invalid base.
 type InvalidInput struct{ err error }
 
-// Error says what is wrong.
+// Error implements error.
 func (e InvalidInput) Error() string { return e.err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e InvalidInput) Unwrap() error { return e.err }
 
-// UnsafePlan is a plan that may not run; the view has printed why.
+// UnsafePlan reports a refused plan. The view has already printed the reasons.
 type UnsafePlan struct{ err error }
 
-// Error says what is wrong.
+// Error implements error.
 func (e UnsafePlan) Error() string { return e.err.Error() }
 
-// UnreachableClusters are clusters that did not answer; the view has named them.
+// UnreachableClusters reports unreachable clusters. The view has already named them.
 type UnreachableClusters struct{ err error }
 
-// Error says what is wrong.
+// Error implements error.
 func (e UnreachableClusters) Error() string { return e.err.Error() }
 
-// Advised is an error that says itself what to do next, better than the general advice for its kind.
+// Advised carries a next step that replaces the default hint for its kind of error.
 type Advised struct {
 	err  error
 	Next string // an imperative, without a full stop
 }
 
-// Error says what is wrong.
+// Error implements error.
 func (e Advised) Error() string { return e.err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e Advised) Unwrap() error { return e.err }
 
-// Invalid marks an error as one of bad usage, a bad topology or a bad base.
+// Invalid marks an error as caused by invalid usage, an invalid topology or an invalid base.
 func Invalid(err error) error { return InvalidInput{err} }
 
-// Unsafe marks an error as one of a plan that may not run, or of what it would take to run it.
+// Unsafe marks an error as a refused plan or an unmet precondition for running it.
 func Unsafe(err error) error { return UnsafePlan{err} }
 
-// Silent marks an error as one of clusters that did not answer.
+// Silent marks an error as caused by unreachable clusters.
 func Silent(err error) error { return UnreachableClusters{err} }
 
-// Advise gives an error what to do next: an imperative, without a full stop.
+// Advise attaches a next step to an error. hint is an imperative without a full stop.
 func Advise(err error, next string) error { return Advised{err, next} }

@@ -10,9 +10,9 @@ import (
 )
 
 //go:embed changes.yaml
-var changesFile []byte // filled by go:embed, which takes a variable
+var changesFile []byte
 
-// change is what happens if a field of a running deployment is changed: a row of changes.yaml, which explains it.
+// change describes the effect of changing a field of a running deployment. changes.yaml documents its keys.
 type change struct {
 	To    any
 	From  yaml.Node
@@ -21,7 +21,7 @@ type change struct {
 	But   string
 }
 
-// later is whether a field can change after the installation.
+// later says whether a field can be changed after installation.
 type later string
 
 const (
@@ -49,7 +49,7 @@ func readChanges() (map[string]change, error) {
 	return changes, nil
 }
 
-// changeOf returns the row of a field, or of the nearest one that it is part of.
+// changeOf returns the entry for a field, or for its nearest ancestor that has one.
 func changeOf(changes map[string]change, path string) (change, bool) {
 	for rest := path; rest != ""; {
 		if c, found := changes[rest]; found {

@@ -1,6 +1,6 @@
 package main
 
-// examples are values for the fields that have none in the schema, and none in changes.yaml.
+// examples returns values for the fields that have no example in the schema or in changes.yaml.
 func examples() map[string]any {
 	return map[string]any{
 		"spec.advertised":                          "{pod}.db.{namespace}.svc.{domain}",

@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// asQuorate makes the test's own binary run as quorate.
+// asQuorate makes the test binary run as quorate.
 const asQuorate = "FIELDSGEN_RUNS_QUORATE"
 
 func TestMain(m *testing.M) {
@@ -30,7 +30,6 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestFresh: the committed page is the one that the schema and the table give.
 func TestFresh(t *testing.T) {
 	t.Parallel()
 	fresh := filepath.Join(t.TempDir(), "topology.md")
@@ -46,8 +45,7 @@ func TestFresh(t *testing.T) {
 	}
 }
 
-// TestEveryFieldSaysWhetherItCanChange: each field of the schema has a row in changes.yaml or is part of one that has, and the
-// table has no other rows.
+// Each schema field, or one of its ancestors, has an entry in changes.yaml, and there are no other entries.
 func TestEveryFieldSaysWhetherItCanChange(t *testing.T) {
 	t.Parallel()
 	changes, err := readChanges()
@@ -69,7 +67,7 @@ func TestEveryFieldSaysWhetherItCanChange(t *testing.T) {
 		for name, child := range f.Properties {
 			walk(join(path, name), child)
 		}
-		only := path == "spec.network.mode" || f.Const != nil // there is one value
+		only := path == "spec.network.mode" || f.Const != nil
 		if _, found := changeOf(changes, path); !found && !only && len(f.Properties) == 0 {
 			t.Errorf("%s: changes.yaml does not say what a change does", path)
 		}
@@ -80,7 +78,7 @@ func TestEveryFieldSaysWhetherItCanChange(t *testing.T) {
 	}
 }
 
-// TestEveryFieldShowsAValue: each row has a default, an example or all values that there are, and every example is on the page.
+// Each row shows a default, an example or its enum values, and every fallback example is used.
 func TestEveryFieldShowsAValue(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../../docs/reference/topology.md")
@@ -99,7 +97,7 @@ func TestEveryFieldShowsAValue(t *testing.T) {
 	}
 }
 
-// TestChangesDoWhatThePageSays rehearses every row of changes.yaml: an installation, then the change.
+// For each entry of changes.yaml, simulate an installation followed by the change.
 func TestChangesDoWhatThePageSays(t *testing.T) {
 	t.Parallel()
 	changes, err := readChanges()
@@ -128,7 +126,7 @@ func TestChangesDoWhatThePageSays(t *testing.T) {
 	}
 }
 
-// rehearse returns what the change does.
+// rehearse returns the mutability that the simulation shows.
 func rehearse(t *testing.T, path string, c change) later {
 	t.Helper()
 	dir := t.TempDir()
@@ -172,7 +170,7 @@ func rehearse(t *testing.T, path string, c change) later {
 	return free
 }
 
-// write writes the topology of the tests with other values in some fields; nil removes one.
+// write writes the test topology with some fields overridden. A nil value removes the field.
 func write(t *testing.T, file string, values map[string]any) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/topology.yaml")
@@ -183,7 +181,7 @@ func write(t *testing.T, file string, values map[string]any) {
 	if err := yaml.Unmarshal(text, &topology); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range slices.Sorted(maps.Keys(values)) { // an object before what is in it
+	for _, path := range slices.Sorted(maps.Keys(values)) { // parents before their children
 		set(topology, regexp.MustCompile(`[^.\[\]]+|\[\]`).FindAllString(path, -1), values[path])
 	}
 	if text, err = yaml.Marshal(topology); err != nil {

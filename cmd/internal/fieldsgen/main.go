@@ -1,5 +1,5 @@
-// Command fieldsgen writes the page with every field of a topology: fieldsgen OUT.md. The fields and what they mean come from
-// the schema; what a later change does comes from changes.yaml, whose rows its tests rehearse.
+// Command fieldsgen generates the topology reference: fieldsgen OUT.md. The fields and descriptions come from the JSON Schema. The
+// mutability comes from changes.yaml, which the tests verify in the simulator. Start with renderReferencePage.
 package main
 
 import (

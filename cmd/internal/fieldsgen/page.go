@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// field is what the schema says of a field.
 type field struct {
 	Description          string
 	Default              any
@@ -37,7 +36,7 @@ The *Mutable* column shows whether a field can be changed after installation:
 - *no*: ` + "`quorate plan`" + ` refuses the change, and explains why and what to do instead.
 `
 
-// page is the whole page: a section for each object, in the order in which people write them.
+// page returns the page, with a section for each object.
 func page(schema string, changes map[string]change) (string, error) {
 	var root field
 	if err := json.Unmarshal([]byte(schema), &root); err != nil {
@@ -49,14 +48,14 @@ func page(schema string, changes map[string]change) (string, error) {
 	return w.out.String(), nil
 }
 
-// writer writes the page. What several fields are made of has one section, that of the first of them.
+// writer builds the page. An object type that several fields share gets one section, under the first of them.
 type writer struct {
 	out     strings.Builder
 	changes map[string]change
-	written map[string]string // the paths of sections, by the fields in them
+	written map[string]string // an object's field names → the path of its section
 }
 
-// section writes the fields of an object, then the objects that are among them.
+// section writes the table of an object's fields, followed by the sections of its nested objects.
 func (w *writer) section(path string, object *field) {
 	if path != "" {
 		fmt.Fprintf(&w.out, "\n## %s\n\n%s\n", path, inYAML(object, sentence(last(path), object.Description)))
@@ -108,7 +107,7 @@ func (w *writer) row(path, name string, object *field) {
 	fmt.Fprintf(&w.out, "| `%s` | %s | %s | %s | %s |\n", name, cell(what), otherwise, code(example(path, f, w.changes)), later)
 }
 
-// example is a value as people write it; nil: a default or a list of values says enough.
+// example returns a field's example, or nil if its default or its enum values are sufficient.
 func example(path string, f *field, changes map[string]change) any {
 	if f.Const != nil || len(f.Enum) > 0 {
 		return f.Const
@@ -125,7 +124,7 @@ func example(path string, f *field, changes map[string]change) any {
 	return examples()[path]
 }
 
-// order puts simple fields before those that have a section of their own, and the clusters last.
+// order puts scalar fields before nested objects, and regions and clusters last.
 func order(object *field) []string {
 	rank := func(name string) int {
 		f := object.Properties[name]
@@ -144,7 +143,7 @@ func order(object *field) []string {
 	return names
 }
 
-// sentence makes a sentence of a Go comment, which begins with the name of what it is about.
+// sentence removes the leading identifier from a Go doc comment and returns the rest as a sentence.
 func sentence(name, comment string) string {
 	first, rest, _ := strings.Cut(comment, " ")
 	if strings.EqualFold(strings.TrimSuffix(first, ":"), name) || isType(first, rest) {
@@ -162,7 +161,7 @@ func sentence(name, comment string) string {
 	return strings.TrimSuffix(string(runes), ".") + "."
 }
 
-// inYAML writes the fields of an object, which a comment calls by their Go names, as they stand in the file.
+// inYAML replaces the Go names of an object's fields in text with their YAML names.
 func inYAML(object *field, text string) string {
 	words := strings.Split(text, " ")
 	for i, word := range words[min(1, len(words)):] {
@@ -176,7 +175,6 @@ func inYAML(object *field, text string) string {
 	return strings.Join(words, " ")
 }
 
-// isType tells whether a comment begins with the name of a type, as that of an object does.
 func isType(first, rest string) bool {
 	capitals := strings.IndexFunc(first, unicode.IsUpper) == 0
 	verb, _, _ := strings.Cut(rest, " ")
@@ -189,7 +187,7 @@ func last(path string) string {
 	return strings.TrimSuffix(path[strings.LastIndexByte(path, '.')+1:], "[]")
 }
 
-// anchor is how GitHub links to a heading: letters, digits and hyphens stay.
+// anchor returns the anchor that GitHub generates for a heading.
 func anchor(heading string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' {
@@ -201,7 +199,7 @@ func anchor(heading string) string {
 
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 
-// code is a value as it stands on a line of YAML.
+// code formats a value as single-line YAML in a Markdown code span.
 func code(value any) string {
 	if value == nil {
 		return ""

@@ -1,5 +1,5 @@
-// Package fullness says how full the disks of a deployment are, and how near its data is to the database's own limit. It gets what each
-// cluster answered, and believes each only about its own replicas.
+// Package diskusage computes the disk and database quota usage of a deployment's replicas, and suggests commands that free space. It
+// trusts each cluster only about its own replicas. Start with [BuildReport].
 package fullness
 
 import (
@@ -14,67 +14,67 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Urgent is the percentage from which on somebody should make room.
+// Urgent is the usage at which the operator should add capacity or free space.
 const Urgent = 80
 
-// Heard is what was answered in one cluster.
+// Heard is the usage data that was read from one cluster.
 type Heard struct {
 	State regions.ClusterState
-	// Disks and Members are what the database said there. DatabaseProblem says why it did not.
+	// Disks and Members come from the database. DatabaseProblem explains why they are missing.
 	Disks           []answers.Disk
 	Members         []answers.Space
 	DatabaseProblem string
 	Nodes           map[string]Node // by name
 }
 
-// Node is what the kubelet of one node said: figures by the names of claims, or why there are none.
+// Node holds one node's volume statistics by PVC name, or the reason why there are none.
 type Node struct {
 	Claims  map[string]regions.VolumeUse
 	Problem string
 }
 
-// Report is how full everything is.
+// Report is the disk and quota usage of all replicas.
 type Report struct {
-	Disks  []Figure `json:"disks,omitempty"`  // the fullest first
-	Quotas []Figure `json:"quotas,omitempty"` // the same
-	// Alarm is the database's name for it if it takes no writes for lack of space, as most of the clusters say in which it answered.
+	Disks  []Figure `json:"disks,omitempty"`  // fullest first
+	Quotas []Figure `json:"quotas,omitempty"` // fullest first
+	// Alarm names the database's out-of-space alarm, if a majority of the clusters in which the database responded report it.
 	Alarm   string    `json:"alarm,omitempty"`
 	Unknown []Unknown `json:"unknown,omitempty"`
-	// Way is what to do about the alarm, or about data that is near its quota.
+	// Way is set if the alarm is raised or the data is close to its quota.
 	Way *Way `json:"way,omitempty"`
 }
 
-// Figure is how much of its disk or of its quota a replica has used. Sizes are in bytes.
+// Figure is a replica's usage of its disk or quota. Sizes are in bytes.
 type Figure struct {
 	ID      regions.ReplicaID `json:"id"`
-	Claim   string            `json:"claim,omitempty"` // set if the figure is a kubelet's, and not the database's
+	Claim   string            `json:"claim,omitempty"` // set if the data comes from the kubelet
 	Used    int64             `json:"used_bytes"`
 	Of      int64             `json:"of_bytes"`
 	Percent int               `json:"percent"` // rounded down
-	// InUse is the part of a used quota that defragmentation would not give back.
+	// InUse is the part of the used quota that defragmentation cannot reclaim.
 	InUse int64 `json:"in_use_bytes,omitempty"`
 }
 
-// Unknown are replicas of which a figure is missing for the same reason.
+// Unknown groups the replicas whose usage is unknown for the same reason.
 type Unknown struct {
-	What     string              `json:"what"` // OfDisk or OfQuota
+	What     string              `json:"what"` // KindDisk or KindQuota
 	Replicas []regions.ReplicaID `json:"replicas"`
 	Why      string              `json:"why"`
 }
 
-// What a figure is about.
+// The kinds of usage.
 const (
 	OfDisk  = "disk"
 	OfQuota = "quota"
 )
 
-// Of makes the report. silent are the clusters that did not answer. It is nil if there is no replica to speak of.
+// Of combines the observations of the reachable clusters. It returns nil if there are no replicas.
 func Of(t *regions.Topology, hooks kustomize.Hooks, heard []Heard, silent []string) *Report {
 	r := &Report{}
-	profile, _ := kustomize.LoadProfile(t.Spec.Profile) // a valid topology names a built-in one
+	profile, _ := kustomize.LoadProfile(t.Spec.Profile) // a valid topology names a built-in profile
 	var states []regions.ClusterState
 	var all []regions.ReplicaID
-	var words []answers.Space // one of each cluster in which the database answered
+	var words []answers.Space // one per cluster in which the database responded
 	for _, h := range heard {
 		hosts := planner.HostsNow(t, h.State)
 		h.Members = planner.WithConfiguredQuotas(t, profile, h.Members, h.State)
@@ -111,10 +111,10 @@ func fuller(a, b Figure) int {
 	return cmp.Compare(float64(b.Used)/float64(b.Of), float64(a.Used)/float64(a.Of))
 }
 
-// percent is at most 999, whatever somebody answers.
+// percent is at most 999, even for implausible input.
 func percent(part, of int64) int { return int(min(999, 100*float64(part)/float64(of))) }
 
-// addDisks adds the figures of one replica, or why there are none. tells: the database has figures of its own.
+// addDisks adds one replica's disk usage, or the reason why it is unknown.
 func (r *Report) addDisks(h Heard, pod regions.PodState, host string, tells bool) {
 	before := len(r.Disks)
 	add := func(claim string, use regions.VolumeUse) {
@@ -149,7 +149,7 @@ func (r *Report) addDisks(h Heard, pod regions.PodState, host string, tells bool
 
 const unlisted = "the database reports no usage statistics"
 
-// addQuota adds the figure of one member, or why there is none. It returns what the member said, if it did.
+// addQuota adds one member's quota usage, or the reason why it is unknown. It returns the member's response, if any.
 func (r *Report) addQuota(h Heard, id regions.ReplicaID, host string) []answers.Space {
 	at := slices.IndexFunc(h.Members, func(m answers.Space) bool { return m.Host == host })
 	if at < 0 {
@@ -164,7 +164,7 @@ func (r *Report) addQuota(h Heard, id regions.ReplicaID, host string) []answers.
 	return h.Members[at : at+1]
 }
 
-// addSilent notes and returns the replicas of clusters that did not answer.
+// addSilent records the usage of replicas in unreachable clusters as unknown, and returns those replicas.
 func (r *Report) addSilent(t *regions.Topology, silent []string, quotas bool) []regions.ReplicaID {
 	const why = "the cluster is unreachable"
 	var out []regions.ReplicaID
@@ -188,7 +188,7 @@ func (r *Report) miss(what string, id regions.ReplicaID, why string) {
 	r.Unknown[at].Replicas = append(r.Unknown[at].Replicas, id)
 }
 
-// Roughly returns the report without what changes with every write: of the figures only the highest percentages are left.
+// Roughly returns a copy that does not change with every write: it keeps only the highest disk and quota percentages.
 func (r *Report) Roughly() *Report {
 	if r == nil {
 		return nil

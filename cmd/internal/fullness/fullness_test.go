@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// three is a deployment with one replica in each of three clusters, none of which has said anything yet.
+// three returns a deployment with one replica in each of three clusters, and no usage data yet.
 func three(t *testing.T, profile string) (*regions.Topology, kustomize.Hooks, []Heard) {
 	t.Helper()
 	topology, problems := regions.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
@@ -43,7 +43,7 @@ spec:
 
 func in(cluster string) regions.ReplicaID { return regions.ReplicaID{Cluster: cluster, Pool: "store"} }
 
-// printed is the report after what real members printed in each cluster.
+// printed builds a report from recorded output of real etcd members.
 func printed(t *testing.T, states ...string) *Report {
 	t.Helper()
 	topology, hooks, heard := three(t, "etcd")
@@ -56,7 +56,7 @@ func printed(t *testing.T, states ...string) *Report {
 	return Of(topology, hooks, heard, nil)
 }
 
-// The alarm comes back while any member is too large: those are named, and so is one that does not answer.
+// The alarm is raised again as long as any member is too large.
 func TestWhomToDefragment(t *testing.T) {
 	t.Parallel()
 	want := &Way{Needs: NeedsDefragment, Field: "spec.dataQuota", Disarm: "quorate client -- alarm disarm", Defragment: []string{
@@ -78,7 +78,7 @@ func TestOneClusterRaisesNoAlarm(t *testing.T) {
 	assert.Equal(t, printed(t, "full", "full", "new").Alarm, "NOSPACE")
 }
 
-// Keys are only to be deleted where defragmentation may not be enough, and one cluster's revision is not the one to compact to.
+// It also checks that a single cluster cannot determine the compaction revision.
 func TestWhenKeysMustGo(t *testing.T) {
 	t.Parallel()
 	for want, inUse := range map[Need][3]int64{NeedsRoom: {99, 80, 99}, MayNeedRoom: {99, 5, 99}, NeedsDefragment: {79, 5, 5}} {
@@ -93,7 +93,7 @@ func TestWhenKeysMustGo(t *testing.T) {
 	}
 }
 
-// A cluster tells of its own replicas alone, and a kubelet of the claims of the replicas on its node. Figures that cannot be are dropped.
+// A cluster is trusted only about its own replicas, and a kubelet only about the PVCs of the replicas on its node.
 func TestWhoseWordCounts(t *testing.T) {
 	t.Parallel()
 	topology, hooks, heard := three(t, "cockroachdb")

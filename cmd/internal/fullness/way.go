@@ -11,31 +11,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Need is what it takes for all members to be below Urgent percent of their quota.
+// Need is the action that brings all members below [WarningPercent] of their quota.
 type Need string
 
-// The needs.
+// The required actions.
 const (
-	NeedsRoom         Need = "room"            // too much is in use
-	NeedsDefragment   Need = "defragmentation" // that is enough
-	MayNeedRoom       Need = "either"          // the members differ in what is in use, or none said
-	NeedsOnlyToDisarm Need = "disarming"       // all have room again
+	NeedsRoom         Need = "room"            // too much data is in use
+	NeedsDefragment   Need = "defragmentation" // defragmentation is sufficient
+	MayNeedRoom       Need = "either"          // the members disagree, or none reported its usage
+	NeedsOnlyToDisarm Need = "disarming"       // all members are below the threshold again
 )
 
-// Way has the commands that make room within the database's own limit. Those that are of no use are left out.
+// Way holds the commands that free space within the database's quota. Commands that would not help are empty.
 type Way struct {
 	Needs Need `json:"needs"`
-	// Field is the field of the topology that raises the limit. All else is the way without that, in this order.
+	// Field is the topology field that raises the quota. The alternative is to run the following commands in order.
 	Field      string   `json:"field"`
 	Delete     string   `json:"delete,omitempty"`
 	Compact    string   `json:"compact,omitempty"`
-	Defragment []string `json:"defragment,omitempty"` // one for each member that may be too large
+	Defragment []string `json:"defragment,omitempty"` // one per member that may be too large
 	Disarm     string   `json:"disarm,omitempty"`
-	// LivenessSeconds is how long a member can be blocked by Defragment before its liveness probe restarts it; 0: no limit is known.
+	// LivenessSeconds is how long Defragment can block a member before its liveness probe restarts it, or 0 if no limit is known.
 	LivenessSeconds int `json:"liveness_seconds,omitempty"`
 }
 
-// advise finds out whether the alarm is raised, and what helps. words has the answer of one member of each cluster.
+// advise sets the alarm and the remediation. clusterSamples holds the response of one member per cluster.
 func (r *Report) advise(out kustomize.WayOut, all []regions.ReplicaID, words []answers.Space) {
 	raised := slices.DeleteFunc(slices.Clone(words), func(m answers.Space) bool { return !m.Alarm })
 	if 2*len(raised) > len(words) {
@@ -60,15 +60,15 @@ func (r *Report) advise(out kustomize.WayOut, all []regions.ReplicaID, words []a
 	}
 	r.Way.Disarm = client + out.Disarm
 	if r.Way.Needs == NeedsRoom || r.Way.Needs == MayNeedRoom {
-		// The median: no single cluster decides how much history goes.
+		// Use the median, so that no single cluster decides how much history is discarded.
 		slices.SortFunc(words, func(a, b answers.Space) int { return cmp.Compare(a.Revision, b.Revision) })
 		revision := strconv.FormatInt(words[(len(words)-1)/2].Revision, 10)
 		r.Way.Delete, r.Way.Compact = client+out.Delete, client+strings.ReplaceAll(out.Compact, "{revision}", revision)
 	}
 }
 
-// needs judges by what the members have in use. All hold the same data, but a member counts again only when it writes: after a
-// compaction those that have had nothing to write since still tell the former figure.
+// needs decides by the members' in-use sizes. All members hold the same data, but each updates this size only when it writes, so an idle
+// member still reports its size from before a compaction.
 func (r *Report) needs(large []regions.ReplicaID) Need {
 	crowded := 0
 	for _, f := range r.Quotas {

@@ -15,12 +15,11 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// keeping is about the clusters that keep the certificate authority of a deployment.
+// keeping manages the copies of a deployment's CA in its clusters.
 type keeping struct{ Certificates }
 
-// at returns the certificate authorities as a generation of certificates needs them. If there never was one, it makes one,
-// and stores it in the clusters that are to keep it. A cluster that does not answer does not stop certificates from being
-// issued, unless an authority has to be made.
+// at returns the CAs that a certificate generation needs, creating and replicating them if necessary. An unreachable cluster is an error
+// only if a CA has to be created.
 func (k keeping) at(ctx context.Context, generation int) (certificates.Authorities, error) {
 	k.Authority.mu.Lock()
 	defer k.Authority.mu.Unlock()
@@ -29,7 +28,7 @@ func (k keeping) at(ctx context.Context, generation int) (certificates.Authoriti
 		if err = silent; err == nil {
 			found.Present, err = k.first(ctx)
 		}
-		found.Since = generation - certificates.Move(generation) // more than 0 if an earlier one was forgotten
+		found.Since = generation - certificates.Move(generation) // positive if an earlier CA was forgotten
 	}
 	if err == nil {
 		err = k.follows(found, generation)
@@ -48,7 +47,7 @@ func (k keeping) at(ctx context.Context, generation int) (certificates.Authoriti
 	return found, k.spread(ctx, found, copies)
 }
 
-// follows returns an error if the authority that the operator brought cannot replace the present one.
+// follows returns an error if the user-provided CA cannot replace the current one.
 func (k keeping) follows(found certificates.Authorities, generation int) error {
 	next := k.Authority.Next
 	switch {
@@ -62,7 +61,7 @@ func (k keeping) follows(found certificates.Authorities, generation int) error {
 	return nil
 }
 
-// spread stores the authority in the clusters that are to keep it, and in those that have an older copy.
+// spread stores the CA in the clusters that should hold it, and updates outdated copies in the others.
 func (k keeping) spread(ctx context.Context, found certificates.Authorities, copies map[string]certificates.Authorities) error {
 	content, err := found.Secret()
 	if err != nil {
@@ -79,9 +78,8 @@ func (k keeping) spread(ctx context.Context, found certificates.Authorities, cop
 	return nil
 }
 
-// read returns the newest authority, and what each cluster keeps of it. It asks all clusters, since a change of the
-// topology may change which of them are to keep it. silent is the error of those that do not answer; they are not in
-// copies.
+// read returns the newest CA and each reachable cluster's copy. Callers pass all clusters, because a topology change can alter which of
+// them hold the CA. unreachable joins the errors of the unreachable clusters.
 func (k keeping) read(
 	ctx context.Context, names []string,
 ) (newest certificates.Authorities, copies map[string]certificates.Authorities, silent, err error) {
@@ -108,7 +106,6 @@ func (k keeping) read(
 	return newest, copies, silent, nil
 }
 
-// keeperAnswer is what one cluster keeps, or why it does not answer.
 type keeperAnswer struct {
 	kept   certificates.Authorities
 	silent error
@@ -131,10 +128,9 @@ func (k keeping) readOne(ctx context.Context, cluster string) (keeperAnswer, err
 	return keeperAnswer{kept: found}, nil
 }
 
-// first returns the authority to begin with if no cluster keeps one. That is a new one for a deployment that never had any,
-// or of which only disks are left and the operator has said so. If the replicas trust one whose key is lost, and it is
-// being replaced, it is that one without its key. The clusters and the replicas are asked again first: a second authority
-// would cut the replicas off from one another, and from their clients.
+// first returns the CA to use if no cluster stores one. It creates a CA if the deployment never had one, or if only volumes remain and
+// the operator has confirmed it. During the rotation of a CA whose key is lost, it returns that CA without a key. It re-reads the
+// clusters and replicas first, because a second CA would cut the replicas off from each other and from their clients.
 func (k keeping) first(ctx context.Context) (*certificates.CA, error) {
 	former, err := k.lost(ctx)
 	if err != nil {
@@ -146,8 +142,8 @@ func (k keeping) first(ctx context.Context) (*certificates.CA, error) {
 	return certificates.NewCA(k.Topology.Metadata.Name, k.Now(), rand.Reader)
 }
 
-// lost returns the authority that the replicas trust although no cluster keeps its key, if it is being replaced. It returns
-// an error if no other authority may be made.
+// lost returns the CA that the replicas trust, if its key is lost and it is being rotated. It returns an error if creating a CA is not
+// allowed.
 func (k keeping) lost(ctx context.Context) (former string, err error) {
 	observed, err := k.Look(ctx)
 	if err != nil {
@@ -158,8 +154,7 @@ func (k keeping) lost(ctx context.Context) (former string, err error) {
 	return planner.MakesCA(in)
 }
 
-// answering returns the certificates of the clusters that can be asked: one of them is enough for a client. If none can be
-// asked, the error names them all.
+// answering returns the certificate state of the reachable clusters. It fails if none is reachable.
 func (k keeping) answering(ctx context.Context) ([]regions.ClusterState, error) {
 	type answer struct {
 		told []regions.ClusterState
@@ -187,7 +182,6 @@ func (k keeping) answering(ctx context.Context) ([]regions.ClusterState, error) 
 	return out, nil
 }
 
-// clustersOf returns the names of the states' clusters.
 func clustersOf(states []regions.ClusterState) []string {
 	out := make([]string, len(states))
 	for i, s := range states {
@@ -196,8 +190,8 @@ func clustersOf(states []regions.ClusterState) []string {
 	return out
 }
 
-// Unkept returns the clusters that should keep the key of the certificate authority and do not. Without the right to read
-// it nobody can tell, so it returns none.
+// Unkept returns the clusters that should store the CA key but do not. It returns nil if the CA cannot be read, for example for lack of
+// permission.
 func (p Certificates) Unkept(ctx context.Context) []string {
 	k := keeping{p}
 	told, err := k.answering(ctx)
@@ -215,7 +209,7 @@ func (p Certificates) Unkept(ctx context.Context) []string {
 	})
 }
 
-// next returns the authority that replaces the present one: the one that the operator brought, or a new one.
+// next returns the user-provided CA, or creates a new one.
 func (k keeping) next() (*certificates.CA, error) {
 	if k.Authority.Next != nil {
 		return k.Authority.Next, nil
@@ -223,7 +217,7 @@ func (k keeping) next() (*certificates.CA, error) {
 	return certificates.NewCA(k.Topology.Metadata.Name, k.Now(), rand.Reader)
 }
 
-// inAll asks all clusters at once, and returns their answers in the order of the clusters.
+// inAll returns the results in the order of clusters.
 func inAll[T any](ctx context.Context, clusters []string, ask func(context.Context, string) (T, error)) ([]T, error) {
 	out := make([]T, len(clusters))
 	var group errgroup.Group

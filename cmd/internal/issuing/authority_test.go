@@ -22,13 +22,12 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// keptIn is a cluster that keeps certificates.
 type keptIn struct {
 	ca     map[string][]byte
 	told   regions.CertificatesState
 	issued []kube.Certificate
 	writes int
-	// trusted are the authorities that its replicas trust: what they were given last, whatever is left of that in the cluster.
+	// trusted is the CA bundle that the replicas last received, even if the cluster's copy was deleted since.
 	trusted string
 	silent  bool
 }
@@ -78,7 +77,7 @@ func (k *keptIn) PresentCertificates(context.Context, kube.Scope) ([]kube.Certif
 	return k.issued, nil
 }
 
-// world is a deployment over four clusters in three regions, of which three keep the certificate authority.
+// world has four clusters in three regions. Three of the clusters store the CA.
 type world struct {
 	Certificates
 	t        *testing.T
@@ -123,7 +122,7 @@ spec:
 	return w
 }
 
-// issue gives every cluster certificates of a generation.
+// issue issues certificates of a generation in every cluster.
 func (w *world) issue(generation int) {
 	w.t.Helper()
 	for _, cluster := range regions.ClusterNames(w.Topology) {
@@ -133,7 +132,6 @@ func (w *world) issue(generation int) {
 	}
 }
 
-// keeping returns the clusters that keep the authority.
 func (w *world) keeping() []string {
 	var out []string
 	for name, c := range w.clusters {
@@ -145,7 +143,7 @@ func (w *world) keeping() []string {
 	return out
 }
 
-// trusting checks that the certificates of every cluster are good in every other one.
+// trusting checks that every cluster accepts the certificates of every other.
 func (w *world) trusting() {
 	w.t.Helper()
 	for of, c := range w.clusters {
@@ -169,7 +167,7 @@ func TestOneAuthorityInEveryRegion(t *testing.T) {
 		t.Errorf("the CA is stored in %v", got)
 	}
 
-	// With another order of the clusters another one keeps the authority, and no second one is made.
+	// Reordering the clusters copies the CA to another cluster, and does not create a second CA.
 	region := &w.Topology.Spec.Regions[0]
 	slices.Reverse(region.Clusters)
 	before := w.clusters["usw1"].ca
@@ -191,8 +189,8 @@ func TestForeignAuthority(t *testing.T) {
 	}
 }
 
-// TestIssueClient: making a client's certificate changes nothing in any cluster, and the certificate is good in all of them
-// at every move by which the authority is replaced. One made after the first move stays good to the end.
+// Issuing a client certificate modifies no cluster, and the certificate is valid in all clusters in every phase of a CA rotation. One
+// that is issued after the first phase stays valid to the end.
 func TestIssueClient(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -230,8 +228,7 @@ func TestIssueClient(t *testing.T) {
 	}
 }
 
-// TestEndedAuthority: certificates end with the authority that issued them, and count as due no earlier than a new one
-// would help. The next authority brings the replicas back together.
+// Certificates expire with their CA, and are not due for renewal if a new one would not last longer. A CA rotation restores mutual trust.
 func TestEndedAuthority(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -262,8 +259,7 @@ func TestEndedAuthority(t *testing.T) {
 	}
 }
 
-// TestLastingClients: while the next authority is not trusted everywhere, no client gets a certificate, since one of the
-// present authority would not last.
+// A certificate from the current CA would become invalid when the rotation finishes.
 func TestLastingClients(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -276,7 +272,7 @@ func TestLastingClients(t *testing.T) {
 	}
 }
 
-// TestForgottenCertificates: what the clusters say about their certificates may be lost after the authority was replaced.
+// The clusters can lose their certificate state after a CA rotation.
 func TestForgottenCertificates(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -300,7 +296,6 @@ func (w *world) writes() (n int) {
 	return n
 }
 
-// TestLimitedAuthority: an authority that may not sign the names of the replicas is refused before they get anything.
 func TestLimitedAuthority(t *testing.T) {
 	t.Parallel()
 	key, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
@@ -332,7 +327,7 @@ func TestLimitedAuthority(t *testing.T) {
 	}
 }
 
-// TestBroughtAuthority: the operator's own authority is the next one, and no other one takes its place meanwhile.
+// The user's CA becomes the next CA, and no other CA can replace it during the rotation.
 func TestBroughtAuthority(t *testing.T) {
 	t.Parallel()
 	w := certified(t)

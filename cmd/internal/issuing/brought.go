@@ -7,8 +7,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// take makes the replicas of a cluster use the certificates that others issued for them and, with cert-manager, trust the
-// authorities of all clusters.
+// take makes a cluster's replicas use externally issued certificates and, with cert-manager, trust the CAs of all clusters.
 func (p Certificates) take(ctx context.Context, cluster string) error {
 	names := regions.ClusterNames(p.Topology)
 	states, err := p.told(ctx, names)
@@ -29,17 +28,17 @@ func (p Certificates) take(ctx context.Context, cluster string) error {
 	return p.Keepers[cluster].TellCertificates(ctx, p.Scopes[cluster], given)
 }
 
-// Trust makes the replicas of a cluster trust the given authorities, with the certificates that they have.
+// Trust sets the CA bundle of a cluster's replicas without changing their certificates.
 func (p Certificates) Trust(ctx context.Context, cluster string, given regions.CertificatesState) error {
 	return p.Keepers[cluster].TellCertificates(ctx, p.Scopes[cluster], given)
 }
 
-// HandOn gives the replicas of a cluster the certificates that cert-manager issued.
+// HandOn distributes the certificates that cert-manager issued to a cluster's replicas.
 func (p Certificates) HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error {
 	return p.Keepers[cluster].HandOn(ctx, p.Scopes[cluster], given)
 }
 
-// EraseIssued deletes a Secret that cert-manager filled.
+// EraseIssued deletes a Secret that cert-manager populated.
 func (p Certificates) EraseIssued(ctx context.Context, cluster, name string) (string, error) {
 	return p.Keepers[cluster].EraseIssued(ctx, p.Scopes[cluster], name)
 }

@@ -15,15 +15,14 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// Checked is what a replica showed.
+// Checked is the result of checking the certificate that a replica serves.
 type Checked struct {
 	Replica regions.ReplicaID
-	Ends    time.Time // zero where it showed none
-	Problem string    // empty: all is well
+	Ends    time.Time // expiry; zero if the replica served no certificate
+	Problem string    // empty if the certificate is valid
 }
 
-// Check asks every running replica for its certificate, and judges it as those who connect to the replica do. Those that
-// end first come first.
+// Check fetches each running replica's certificate and verifies it as a client would. The results are sorted by expiry.
 func (p Certificates) Check(ctx context.Context, observed []planner.Observation) []Checked {
 	states := planner.States(observed)
 	witnesses := p.witnesses(ctx, states)
@@ -37,7 +36,7 @@ func (p Certificates) Check(ctx context.Context, observed []planner.Observation)
 				continue
 			}
 			c := Checked{Replica: pod.ID}
-			// an adopted deployment has its certificates from elsewhere
+			// An adopted deployment gets its certificates elsewhere.
 			if p.Topology.MountsCertificates() && planner.RunsInsecurely(p.Topology, state, pod) {
 				c.Problem = "was started without a certificate. Run `quorate apply` to restart the replica with TLS"
 			}
@@ -64,8 +63,7 @@ func (p Certificates) Check(ctx context.Context, observed []planner.Observation)
 	return out
 }
 
-// informed returns the states with the authorities that the replicas say they trust, where the cluster does not say so, or
-// no longer does.
+// informed returns the states, filling in the CA bundle that the replicas report where a cluster records none.
 func informed(states []regions.ClusterState, trust certificates.Trust) []regions.ClusterState {
 	out := slices.Clone(states)
 	for i, s := range out {
@@ -79,8 +77,8 @@ func informed(states []regions.ClusterState, trust certificates.Trust) []regions
 	return out
 }
 
-// distrust says that a replica does not trust the authority that the clusters keep, which would issue its next certificate.
-// It is empty if the replica does trust it, or does not say.
+// distrust reports that a replica does not trust the stored CA, which would issue its next certificate. It returns "" if the replica
+// trusts that CA or its CA bundle is unknown.
 func distrust(ca planner.CA, id regions.ReplicaID, witnesses []certificates.Witness) string {
 	own := certificates.Agreed(slices.DeleteFunc(slices.Clone(witnesses), func(w certificates.Witness) bool {
 		return w.Cluster != id.Cluster || w.Replica != "" && w.Replica != id.Pod()
@@ -92,15 +90,15 @@ func distrust(ca planner.CA, id regions.ReplicaID, witnesses []certificates.Witn
 		"deployment's CA"
 }
 
-// judge checks what a replica showed against what the replicas of each cluster trust, and against every name that leads to
-// the replica. It returns until when the certificate is good.
+// judge verifies a replica's chain against each cluster's CA bundle and against every DNS name of the replica. It also returns when the
+// chain expires.
 func (p Certificates) judge(
 	states []regions.ClusterState, chain []*x509.Certificate, id regions.ReplicaID, names []dns.Name,
 ) (ends time.Time, problem string) {
 	dialled := []string{planner.Host(p.Topology, id)}
 	for _, state := range states {
 		if now := planner.HostNow(p.Topology, state, id); state.Cluster == id.Cluster && now != dialled[0] {
-			dialled = append(dialled, now) // until it restarts with the other one
+			dialled = append(dialled, now) // in use until the replica restarts
 		}
 	}
 	for _, n := range names {
@@ -116,7 +114,7 @@ func (p Certificates) judge(
 			switch files.Trusted = state.Certificates.Trusted; {
 			case files.Trusted == "" && p.Topology.MountsCertificates():
 				return ends, "cannot be checked, because quorate does not know which CAs the replicas in " + state.Cluster + " trust"
-			case files.Trusted == "": // with your own base only the pods may have it, and their images may not be able to print it
+			case files.Trusted == "": // with a custom base, the bundle may exist only in pods that cannot print it
 				files.Trusted, as = string(certificates.Encode(chain[min(1, len(chain)-1):])), ""
 			}
 			if until := files.Ends(want.File); until.Before(ends) {
@@ -130,7 +128,7 @@ func (p Certificates) judge(
 	return ends, ""
 }
 
-// shown returns which certificates a replica of a cluster has to show. With your own base, their user is yours to choose.
+// shown returns the certificates that a cluster's replicas must serve. With a custom base, any subject is accepted.
 func (p Certificates) shown(cluster string, leaf *x509.Certificate) []certificates.Wanted {
 	c, _ := p.Topology.ClusterByName(cluster)
 	var wanted []certificates.Wanted
@@ -145,8 +143,8 @@ func (p Certificates) shown(cluster string, leaf *x509.Certificate) []certificat
 	return slices.DeleteFunc(wanted, func(w certificates.Wanted) bool { return !w.Server })
 }
 
-// Missed says, for each cluster whose pods do not get the certificates that quorate has for them, why that is
-// so. It needs a look that finds that out (MissCertificates).
+// Missed explains, for each affected cluster, why its pods do not get the certificates that quorate provides. The clusters must have been
+// observed with [session.MissCertificates].
 func Missed(t *regions.Topology, observed []planner.Observation) []string {
 	var out []string
 	for _, s := range planner.States(observed) {

@@ -1,5 +1,5 @@
-// Package issuing gives the replicas of a deployment and their clients certificates, and finds out which ones they have: from the Secrets
-// of the clusters, and from the replicas themselves. What is to be issued, and when, package certificates says.
+// Package certissuer issues replica and client certificates, stores the CA, and inspects the certificates in Secrets and in running
+// replicas. Package certificates decides what to issue and when. Start with [Issuer.Issue].
 package issuing
 
 import (
@@ -30,7 +30,7 @@ var (
 	_ rollout.HandingOn    = Certificates{}
 )
 
-// Keeper is a cluster that keeps certificates.
+// Keeper reads and writes the CA and the certificates in one cluster.
 type Keeper interface {
 	ReadCA(ctx context.Context, deployment string) (map[string][]byte, error)
 	KeepCA(ctx context.Context, deployment string, content map[string][]byte) error
@@ -43,47 +43,46 @@ type Keeper interface {
 	PresentCertificates(ctx context.Context, scope kube.Scope) ([]kube.Certificate, error)
 }
 
-// Deployment is a deployment whose replicas have certificates, and how its clusters and replicas are asked.
+// Deployment holds a deployment's configuration and the clients for its clusters and replicas.
 type Deployment struct {
 	Topology *regions.Topology
 	Profile  kustomize.Profile
 	Scopes   map[string]kube.Scope
 	Keepers  map[string]Keeper
 	Now      func() time.Time
-	// ReadOnly: no command is run in a replica, and no connection to one is made.
+	// ReadOnly disables exec and connections to replicas.
 	ReadOnly bool
-	// Input returns what a plan follows from.
+	// Input builds the planner's input from observations.
 	Input func([]planner.Observation) planner.Input
-	// Look asks all clusters what they hold.
+	// Look reads the state of all clusters.
 	Look func(context.Context) ([]planner.Observation, error)
 	// Exec runs a command in a replica, and Dial connects to one of its ports.
 	Exec func(context.Context, regions.ReplicaID, []string) (rollout.ExecResult, error)
 	Dial func(context.Context, regions.ReplicaID, int) (net.Conn, error)
-	// Authority is shared by all who issue certificates of the deployment in this process.
+	// Authority is shared by all of the deployment's issuers in this process.
 	Authority *Authority
 }
 
-// Authority is the certificate authority of a deployment, as far as this process changes it.
+// Authority serialises access to a deployment's CA within this process, and holds the user-provided next CA.
 type Authority struct {
-	mu   sync.Mutex       // locked while the authority is read or made
-	Next *certificates.CA // one that people brought to replace the present one; nil: none
+	mu   sync.Mutex       // held while the CA is read or created
+	Next *certificates.CA // user-provided replacement for the current CA; may be nil
 }
 
-// Certificates issues and checks the certificates of the replicas and their clients. Keys go from here to their Secret, or
-// to the client's file, and nowhere else.
+// Certificates issues and checks replica and client certificates. Private keys are written only to their Secret or to the client's file.
 type Certificates struct {
 	Deployment
-	asks func(context.Context, regions.ReplicaID) certificates.Witness // which authority a replica trusts
+	asks func(context.Context, regions.ReplicaID) certificates.Witness
 }
 
-// Of returns the Certificates of a deployment.
+// Of returns the Issuer for a deployment.
 func Of(d Deployment) Certificates {
 	p := Certificates{Deployment: d}
 	p.asks = p.testimony
 	return p
 }
 
-// Issue gives the replicas of a cluster new certificates, and the authorities that they are to trust, as a generation has them.
+// Issue stores the certificates and the CA bundle of a generation for a cluster's replicas.
 func (p Certificates) Issue(ctx context.Context, cluster string, generation int) error {
 	if p.Topology.BringsCertificates() {
 		return p.take(ctx, cluster)
@@ -103,8 +102,8 @@ func (p Certificates) Issue(ctx context.Context, cluster string, generation int)
 	return p.Keepers[cluster].StoreCertificates(ctx, p.Scopes[cluster], generation, found.Trusted(generation), issued)
 }
 
-// carry returns the present certificates of a cluster, if it keeps them while their authority, whose key is lost, is being
-// replaced. It returns none if new ones have to be issued, or if they have been asked for since.
+// carry returns a cluster's current certificates if they stay in use during the rotation of a CA whose key is lost. It returns nil if new
+// ones must be issued, or have been requested since.
 func (p Certificates) carry(
 	ctx context.Context, cluster string, found certificates.Authorities, generation int,
 ) ([]kube.Certificate, error) {
@@ -134,8 +133,7 @@ func (p Certificates) carry(
 	return present, nil
 }
 
-// issue makes the certificates of a cluster, and checks them as those who will see them do: an authority that the operator
-// brought may be limited in what it can issue.
+// issue issues a cluster's certificates and verifies them as a peer would, because a user-provided CA may have constraints.
 func (p Certificates) issue(cluster string, by *certificates.CA, trusted []byte) ([]kube.Certificate, error) {
 	c, _ := p.Topology.ClusterByName(cluster)
 	files := certificates.Held{Trusted: string(trusted), Chains: map[string]string{}}
@@ -155,7 +153,7 @@ func (p Certificates) issue(cluster string, by *certificates.CA, trusted []byte)
 	return issued, nil
 }
 
-// Shown tells whether a replica shows the certificate that is on record for it.
+// Shown reports whether a replica serves its recorded certificate.
 func (p Certificates) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	wanted, err := serverChain(p.Profile.Certificates, state)
 	if err != nil {
@@ -165,12 +163,11 @@ func (p Certificates) Shown(ctx context.Context, id regions.ReplicaID, state reg
 	return err == nil && slices.EqualFunc(chain[:min(len(chain), len(wanted))], wanted, (*x509.Certificate).Equal), err
 }
 
-// ShownChain asks a replica for its certificates by a TLS handshake, through the API server.
+// ShownChain gets a replica's certificate chain with a TLS handshake through the API server.
 func (p Certificates) ShownChain(ctx context.Context, id regions.ReplicaID) ([]*x509.Certificate, error) {
 	return p.shownAt(ctx, id, p.Profile.Certificates.Port)
 }
 
-// shownAt does that at the port of this name.
 func (p Certificates) shownAt(ctx context.Context, id regions.ReplicaID, name string) ([]*x509.Certificate, error) {
 	port := p.Profile.Ports[name]
 	conn, err := p.Dial(ctx, id, port)
@@ -186,14 +183,13 @@ func (p Certificates) shownAt(ctx context.Context, id regions.ReplicaID, name st
 			return nil
 		},
 	})
-	// A server that wants a certificate of the client may end the handshake after it has shown its own.
+	// A server that requires a client certificate may abort the handshake after sending its own.
 	if err := client.HandshakeContext(ctx); len(shown) == 0 {
 		return nil, fmt.Errorf("TLS handshake with %s on port %d failed: %w", id, port, err)
 	}
 	return shown, nil
 }
 
-// serverChain returns the certificate that replicas are to show.
 func serverChain(facts profiles.Certificates, state regions.CertificatesState) ([]*x509.Certificate, error) {
 	for _, f := range facts.Issued {
 		if !f.Server {
@@ -210,8 +206,8 @@ func serverChain(facts profiles.Certificates, state regions.CertificatesState) (
 	return nil, errors.New("no server certificate is recorded for the replicas")
 }
 
-// IssueClient makes a certificate for a person or a program that uses the database, and returns it with the authorities by
-// which the client recognises the replicas. It changes nothing in a cluster.
+// IssueClient issues a certificate for a database user, and returns it with the CA bundle that verifies the replicas. It does not modify
+// any cluster.
 func (p Certificates) IssueClient(ctx context.Context, user string) (client certificates.Pair, trusted []byte, err error) {
 	keepers := keeping{p}
 	told, err := keepers.answering(ctx)
@@ -242,7 +238,7 @@ func (p Certificates) IssueClient(ctx context.Context, user string) (client cert
 	return client, trusted, err
 }
 
-// told returns what every cluster tells everybody about the certificates of its replicas.
+// told returns the non-secret certificate state of each cluster.
 func (p Certificates) told(ctx context.Context, clusters []string) ([]regions.ClusterState, error) {
 	return inAll(ctx, clusters, func(ctx context.Context, cluster string) (regions.ClusterState, error) {
 		told, err := p.Keepers[cluster].ToldCertificates(ctx, p.Scopes[cluster])
@@ -250,7 +246,7 @@ func (p Certificates) told(ctx context.Context, clusters []string) ([]regions.Cl
 	})
 }
 
-// Suits returns an error if an authority that people brought cannot issue all certificates that are needed.
+// Suits returns an error if a user-provided CA cannot issue all required certificates.
 func (p Certificates) Suits(next *certificates.CA) error {
 	for _, c := range p.Topology.OrderedClusters() {
 		if _, err := p.issue(c.Name, next, next.Certificate()); err != nil {

@@ -11,16 +11,15 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// played is what is left of the database whose certificates a test keeps.
+// played describes which parts of the database exist.
 type played struct {
-	runs   bool // a replica in each cluster
-	plain  bool // they have no certificates
+	runs   bool // one replica in each cluster
+	plain  bool // the replicas run without TLS
 	disks  bool
 	record regions.Record
-	mute   []string // clusters whose replicas answer no question
+	mute   []string // clusters whose replicas cannot be queried
 }
 
-// observed is what the clusters show of it.
 func (w *world) observed(context.Context) ([]planner.Observation, error) {
 	var out []planner.Observation
 	for _, c := range w.Topology.OrderedClusters() {
@@ -54,7 +53,7 @@ func (w *world) testimony(_ context.Context, id regions.ReplicaID) certificates.
 	return certificates.Witness{Cluster: id.Cluster, Replica: id.Pod(), Trusted: w.clusters[id.Cluster].trusted}
 }
 
-// loses removes the key of the authority from all clusters; if all is set, the certificates too.
+// loses deletes the CA from all clusters, and optionally the certificates too.
 func (w *world) loses(all bool) {
 	for _, c := range w.clusters {
 		c.ca = nil
@@ -64,7 +63,7 @@ func (w *world) loses(all bool) {
 	}
 }
 
-// replaces does what `quorate certs rotate --ca` does.
+// replaces simulates `quorate certs rotate --ca`.
 func (w *world) replaces(generation int) {
 	w.t.Helper()
 	w.given.Rotation = planner.RotateAuthority
@@ -72,8 +71,7 @@ func (w *world) replaces(generation int) {
 	w.given.Rotation = ""
 }
 
-// TestLostAuthority: an authority comes back from another cluster. If all have lost its key, no second one is made,
-// whatever else was deleted with it.
+// The CA is restored from another cluster. If all clusters have lost its key, no second CA is created.
 func TestLostAuthority(t *testing.T) {
 	t.Parallel()
 	for _, all := range []bool{false, true} {
@@ -98,8 +96,8 @@ func TestLostAuthority(t *testing.T) {
 	}
 }
 
-// TestReplaceALostAuthority: the replicas go on trusting the lost authority beside the next one, even if the Secrets with
-// their certificates were deleted too. Certificates that are left stay in use until all replicas trust both.
+// The replicas keep trusting the lost CA alongside the new one, even if their certificate Secrets were also deleted. Remaining
+// certificates stay in use until all replicas trust both.
 func TestReplaceALostAuthority(t *testing.T) {
 	t.Parallel()
 	for _, all := range []bool{false, true} {
@@ -134,8 +132,7 @@ func TestReplaceALostAuthority(t *testing.T) {
 	}
 }
 
-// TestNobodyKnowsWhomToTrust: if only one cluster says which authority its replicas trust, that says nothing about the
-// others, and their records decide.
+// If the replicas of only one cluster report their CA, the state ConfigMaps decide for the other clusters.
 func TestNobodyKnowsWhomToTrust(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -152,7 +149,7 @@ func TestNobodyKnowsWhomToTrust(t *testing.T) {
 	w.trusting()
 }
 
-// TestNewAuthority: the operator has to confirm a new authority only if a database that is down had clients with certificates.
+// Confirmation is required only if a stopped database may have had clients with certificates.
 func TestNewAuthority(t *testing.T) {
 	t.Parallel()
 	installed := regions.Record{Exists: true, Database: regions.DatabaseRecord{ClusterID: "id"}}
@@ -180,8 +177,6 @@ func TestNewAuthority(t *testing.T) {
 	}
 }
 
-// TestSilentKeeper: if a cluster does not answer, the others still get new certificates, but none of them makes an
-// authority beside its own.
 func TestSilentKeeper(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -199,7 +194,6 @@ func TestSilentKeeper(t *testing.T) {
 	}
 }
 
-// TestAuthorityThatNobodyTrusts: the authority that the clusters keep is not the one that the replicas trust.
 func TestAuthorityThatNobodyTrusts(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
@@ -225,7 +219,6 @@ func TestAuthorityThatNobodyTrusts(t *testing.T) {
 	}
 }
 
-// input returns what a plan follows from.
 func (w *world) input(observed []planner.Observation) planner.Input {
 	in := w.given
 	in.Topology, in.Profile, in.Observed, in.Now = w.Topology, w.Profile, observed, w.Now()

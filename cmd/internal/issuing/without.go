@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// KeepWithout makes sure that the clusters of the topology keep the certificate authority, so that a cluster which is no longer among
-// them can lose its copy. All of them have to answer. If they keep none, they get the one of that cluster.
+// KeepWithout ensures that the remaining clusters store the CA, so that the removed cluster's copy can be deleted. All clusters must be
+// reachable. If only the removed cluster has the CA, it is copied from there.
 func (p Certificates) KeepWithout(ctx context.Context, leaver string) error {
 	k, names := keeping{p}, regions.ClusterNames(p.Topology)
 	k.Authority.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// A cluster may lose its key only once those that stay have it, also if it was the last to keep it.
+// The removed cluster's key may be deleted only when the remaining clusters have it, even if it was the last copy.
 func TestAuthorityOutlivesALeavingCluster(t *testing.T) {
 	t.Parallel()
 	w := certified(t)

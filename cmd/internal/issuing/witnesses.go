@@ -16,15 +16,13 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// askingPatience is how long a replica may take to say which authority it trusts.
 const askingPatience = 5 * time.Second
 
-// FindCA finds out which clusters keep the certificate authority of a deployment, and which one its replicas trust.
+// FindCA determines which clusters store the deployment's CA, and which CA its replicas trust.
 func (p Certificates) FindCA(ctx context.Context, observed []planner.Observation) planner.CA {
 	return p.findCA(ctx, observed, p.witnesses(ctx, planner.States(observed)))
 }
 
-// findCA does so with witnesses who have already said which authority the replicas trust.
 func (p Certificates) findCA(ctx context.Context, observed []planner.Observation, witnesses []certificates.Witness) planner.CA {
 	out := planner.CA{Asked: true, Trust: certificates.Agreed(witnesses)}
 	found, copies, silent, err := keeping{p}.read(ctx, planner.Answering(observed))
@@ -53,7 +51,7 @@ func (p Certificates) findCA(ctx context.Context, observed []planner.Observation
 	return out
 }
 
-// witnesses asks all replicas that run with certificates which authority they trust, and adds what the clusters have on record.
+// witnesses returns the CA bundle that each cluster records, and a report from each running replica that uses TLS.
 func (p Certificates) witnesses(ctx context.Context, states []regions.ClusterState) []certificates.Witness {
 	var out []certificates.Witness
 	for _, state := range states {
@@ -82,8 +80,7 @@ func (p Certificates) witnesses(ctx context.Context, states []regions.ClusterSta
 	return out
 }
 
-// testimony asks a replica which authority it trusts: by the file that is mounted in it, if its image can print one, and by
-// the certificate that it shows.
+// testimony reads a replica's mounted CA bundle, if its image can print files, and the certificate that it serves.
 func (p Certificates) testimony(ctx context.Context, id regions.ReplicaID) certificates.Witness {
 	out := certificates.Witness{Cluster: id.Cluster, Replica: id.Pod()}
 	if p.ReadOnly {
@@ -108,13 +105,12 @@ func (p Certificates) testimony(ctx context.Context, id regions.ReplicaID) certi
 	return out
 }
 
-// printed returns the certificates of the authorities that a replica trusts, as its container has them; empty if its image
-// cannot print a file.
+// printed returns the CA bundle in a replica's container, or "" if its image cannot print files.
 func (p Certificates) printed(ctx context.Context, id regions.ReplicaID) (string, error) {
 	return p.printedFile(ctx, id, p.Profile.Certificates.Trusted)
 }
 
-// printedFile does the same for any file of certificates in their directory.
+// printedFile does the same for any file in the certificate directory.
 func (p Certificates) printedFile(ctx context.Context, id regions.ReplicaID, name string) (string, error) {
 	facts := p.Profile.Certificates
 	if len(facts.Print) == 0 {
@@ -134,22 +130,22 @@ func (p Certificates) printedFile(ctx context.Context, id regions.ReplicaID, nam
 	return result.Stdout, nil
 }
 
-// Arrived tells whether a replica's container has the file of trusted authorities that its cluster has now.
+// Arrived reports whether a replica's container has its cluster's current CA bundle.
 func (p Certificates) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	if len(p.Profile.Certificates.Print) == 0 {
-		return true, nil // there is no way to look
+		return true, nil // cannot be checked
 	}
 	trusted, err := p.printed(ctx, id)
 	return strings.TrimSpace(trusted) == strings.TrimSpace(state.Trusted), err
 }
 
-// Own asks a replica for the certificate that it shows, and for those in its files. What it does not tell stays empty.
+// Own returns the certificates that a replica serves and has mounted. Those that cannot be read stay empty.
 func (p Certificates) Own(ctx context.Context, id regions.ReplicaID) planner.OwnCertificate {
 	var out planner.OwnCertificate
 	if p.ReadOnly {
 		return out
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*askingPatience) // three questions
+	ctx, cancel := context.WithTimeout(ctx, 3*askingPatience) // several sequential queries
 	defer cancel()
 	out.Trusted, _ = p.printed(ctx, id)
 	for _, f := range p.Profile.Certificates.Issued {

@@ -12,21 +12,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Followed is what the clusters call for, as the watches of a server that listens nowhere show it.
+// Followed derives the desired DNS records from the watches of a DNS server, which does not need to listen.
 type Followed struct {
 	Zone   Zone
 	Server *serve.Server
-	// SlotsKnown returns an error as long as the replicas behind the seed names are not known; the channel is closed once they are.
+	// SlotsKnown returns an error until the targets of the seed DNS names are known, and a channel that is closed when they are.
 	SlotsKnown func() (<-chan struct{}, error)
-	// Out are leaving clusters that are not watched, and whose names go all the same.
+	// Out are not watched, but their DNS records are deleted anyway.
 	Out []string
-	// Retired are the replicas that a reviewed plan takes away (dns.Wanted).
+	// Retired lists the replicas that a reviewed plan removes; see [dns.Wanted].
 	Retired []regions.ReplicaID
 }
 
 var _ sync.Source = (*Followed)(nil)
 
-// Wanted returns what is known now. A cluster that is silent, or cannot be watched at the moment, counts as unread.
+// Wanted returns the desired records. A cluster that is unreachable or whose watch is failing counts as unread.
 func (f *Followed) Wanted(silent []string) (dns.Wanted, <-chan struct{}, error) {
 	if known, err := f.SlotsKnown(); err != nil {
 		return dns.Wanted{}, known, err
@@ -43,23 +43,23 @@ func (f *Followed) Wanted(silent []string) (dns.Wanted, <-chan struct{}, error) 
 	if len(unread) == len(f.Zone.names())-len(f.Out) {
 		return dns.Wanted{}, changed, errors.New("no cluster has been read yet")
 	}
-	unread = slices.Compact(slices.Sorted(slices.Values(append(unread, silent...)))) // all of them may be: then nothing changes
+	unread = slices.Compact(slices.Sorted(slices.Values(append(unread, silent...)))) // if all are unreachable, nothing changes
 	wanted := dns.WantedOf(view.Topology, view.Slots, view.Endpoints, unread, f.Zone.Ports...)
 	wanted.Retired = f.Retired
 	return wanted, changed, nil
 }
 
-// silentTimeout is how long a cluster's API server may take to answer before its records are left alone.
+// silentTimeout is how long an API server may take to respond before its cluster counts as unreachable.
 const silentTimeout = 3 * time.Second
 
-// Silent asks every cluster that is thought to be watched, and returns those that do not answer, or whose watch is behind.
+// Silent checks each watched cluster, and returns those that are unreachable or whose watch is stale.
 func (f *Followed) Silent(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, silentTimeout)
 	defer cancel()
 	return f.Server.Behind(ctx)
 }
 
-// Follow watches these clusters until end is called. now returns what they call for when it is called.
+// Follow watches the clusters until stop is called. desired returns the current desired records.
 func (z Zone) Follow(
 	ctx context.Context, slots []regions.ReplicaID, clusters []string,
 ) (now func() dns.Wanted, end func() error, err error) {

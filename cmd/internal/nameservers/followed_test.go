@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The names of a leaving cluster that nobody can read stay, until a run takes it out.
+// The DNS records of an unreachable cluster remain until a run removes that cluster.
 func TestNamesOfALostClusterGo(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "bank.db.example.com"},

@@ -8,16 +8,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// home is the cluster whose Lease elects the writer of the zones.
+// home is the cluster whose Lease elects the DNS zone writer.
 type home struct {
 	zone         Zone
-	way          Way // into that cluster, once it is recognised: the Lease of a wrong one elects nobody
+	way          Way // fails until the cluster's identity is verified, so a wrong cluster elects no leader
 	name, holder string
 }
 
 var _ sync.Home = home{}
 
-// Home returns the named cluster as the one whose Lease elects the writer of the zones. This process takes part under its own ID.
+// Home returns the named cluster for the leader election of the DNS zone writer. id identifies this process.
 func (z Zone) Home(name string, way Way, id string) sync.Home {
 	host, err := os.Hostname()
 	if err != nil {
@@ -26,7 +26,7 @@ func (z Zone) Home(name string, way Way, id string) sync.Home {
 	return home{zone: z, way: way, name: name, holder: host + "_" + id}
 }
 
-// Elect calls lead whenever this process has the Lease, once the cluster is recognised.
+// Elect waits until the cluster's identity is verified, and then calls lead whenever this process holds the Lease.
 func (h home) Elect(ctx context.Context, lead func(context.Context), heard func(leader string)) error {
 	if _, recognised, err := h.way(); err != nil {
 		select {
@@ -39,7 +39,7 @@ func (h home) Elect(ctx context.Context, lead func(context.Context), heard func(
 	return h.zone.Clusters[h.name].Elect(ctx, h.zone.namespace(h.name), lease, h.holder, lead, heard)
 }
 
-// Answers tells whether the cluster answers, and is the one on record.
+// Answers reports whether the cluster is reachable and is the recorded one.
 func (h home) Answers(ctx context.Context) bool {
 	cluster, _, err := h.way()
 	if err != nil {

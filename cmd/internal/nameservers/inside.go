@@ -17,27 +17,23 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// podReacher reaches the name server's pods in the clusters.
+// podReacher lists and connects to the in-cluster DNS server pods.
 type podReacher interface {
-	// ReadyNameServers returns the pods that are ready now.
 	ReadyNameServers(ctx context.Context, cluster string) ([]kube.NameServerPod, error)
-	// DialNameServer opens a stream on which the name server in the pod answers.
+	// DialNameServer opens a stream to the pod's DNS port.
 	DialNameServer(ctx context.Context, cluster string, pod kube.NameServerPod) (net.Conn, error)
 }
 
 const (
-	// insideTimeout limits one question to all name servers inside the clusters: the first one to a pod opens the way to it.
+	// insideTimeout limits one query to all in-cluster DNS servers, including the time to connect to the pods.
 	insideTimeout = 5 * time.Second
-	// podsTimeout is how long a cluster's API server may take to name the pods before it counts as
-	// silent.
+	// podsTimeout is how long listing the pods may take before the cluster counts as unreachable.
 	podsTimeout = 2 * time.Second
-	// podsFresh is how long the names of ready pods are used again: replicas are asked for
-	// several times a second.
+	// podsFresh avoids listing the pods for each lookup, which happens several times per second.
 	podsFresh = time.Second
 )
 
-// inside are the name servers inside the clusters, asked over the wire, through the API
-// servers: each ready pod of each cluster that answers.
+// inside queries each ready DNS server pod in each reachable cluster, through the API servers.
 type inside struct {
 	topology *regions.Topology
 	clusters []string
@@ -46,20 +42,17 @@ type inside struct {
 	sighted  map[string]*sighting // by cluster
 }
 
-// sighting is which pods of one cluster were ready, and when that was seen.
 type sighting struct {
 	mu   sync.Mutex
-	at   time.Time // zero: never, or doubted since
+	at   time.Time // zero if never listed or invalidated
 	pods []kube.NameServerPod
 	err  error
 }
 
-// inside returns the name servers inside these clusters.
 func (z Zone) inside(clusters []string) *inside {
 	return newInside(z.Topology, clusters, reachable{z}, z.Now)
 }
 
-// reachable reaches the pods through the API servers.
 type reachable struct{ z Zone }
 
 func (p reachable) ReadyNameServers(ctx context.Context, cluster string) ([]kube.NameServerPod, error) {
@@ -71,7 +64,6 @@ func (p reachable) DialNameServer(ctx context.Context, cluster string, pod kube.
 	return p.z.Clusters[cluster].DialPod(ctx, p.z.namespace(cluster), pod, regions.NameServerPort)
 }
 
-// errSilent is the error of a cluster that does not answer: its name server cannot be asked.
 var errSilent = errors.New("is unreachable")
 
 func newInside(t *regions.Topology, clusters []string, reach podReacher, now func() time.Time) *inside {
@@ -82,7 +74,7 @@ func newInside(t *regions.Topology, clusters []string, reach podReacher, now fun
 	return in
 }
 
-// ask asks every ready pod of every cluster that answers. It is an error if such a cluster has no ready pod, or if no cluster answers.
+// ask queries every ready pod. It fails if a reachable cluster has no ready pod, or if no cluster is reachable.
 func (in *inside) ask(ctx context.Context, name string) ([]Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, insideTimeout)
 	defer cancel()
@@ -95,7 +87,7 @@ func (in *inside) ask(ctx context.Context, name string) ([]Answer, error) {
 			return nil
 		})
 	}
-	_ = group.Wait() // each goroutine leaves its error in errs
+	_ = group.Wait() // the errors are in errs
 	var out []Answer
 	var problems, silent *multierror.Error
 	for i := range in.clusters {
@@ -115,7 +107,7 @@ func (in *inside) ask(ctx context.Context, name string) ([]Answer, error) {
 	return out, nil
 }
 
-// inOneLine joins problems for a wait's message.
+// inOneLine formats problems on one line, for a progress message.
 func inOneLine(problems *multierror.Error) error {
 	problems.ErrorFormat = dns.OneLine
 	return problems
@@ -131,7 +123,7 @@ func (in *inside) askCluster(ctx context.Context, cluster, name string) ([]Answe
 	})
 }
 
-// askEach asks every ready pod of a cluster one question.
+// askEach runs a query against every ready pod of a cluster.
 func (in *inside) askEach(ctx context.Context, cluster string, ask func(stream net.Conn, label string) (Answer, error)) ([]Answer, error) {
 	pods, err := in.pods(ctx, cluster, podsFresh)
 	if err != nil {
@@ -154,8 +146,8 @@ func (in *inside) askEach(ctx context.Context, cluster string, ask func(stream n
 	return out, nil
 }
 
-// answers asks every ready pod of one cluster whether it speaks for the zone and has read every cluster: it answers names
-// of a cluster that it never read with SERVFAIL.
+// answers checks that every ready pod of a cluster is authoritative for the DNS zone and has synced with all clusters. A pod returns
+// SERVFAIL for the names of a cluster that it has never read.
 func (in *inside) answers(ctx context.Context, cluster string) error {
 	ctx, cancel := context.WithTimeout(ctx, insideTimeout)
 	defer cancel()
@@ -193,11 +185,10 @@ func (in *inside) knows(ctx context.Context, cluster string, pod kube.NameServer
 	return nil
 }
 
-// converse opens a stream to a pod, and closes it in the end.
 func (in *inside) converse(ctx context.Context, cluster string, pod kube.NameServerPod, talk func(net.Conn) error) error {
 	stream, err := in.reach.DialNameServer(ctx, cluster, pod)
 	if err != nil {
-		return err // it names the cluster and the pod
+		return err // already names the cluster and the pod
 	}
 	return errors.Join(talk(stream), stream.Close())
 }
@@ -206,7 +197,7 @@ func (in *inside) label(cluster string, pod kube.NameServerPod) string {
 	return "DNS server " + cluster + "/" + pod.Name
 }
 
-// pods returns the ready pods of a cluster, as seen at most maxAge ago; at least one.
+// pods returns a cluster's ready pods from a list that is at most maxAge old. It fails if there are none.
 func (in *inside) pods(ctx context.Context, cluster string, maxAge time.Duration) ([]kube.NameServerPod, error) {
 	s := in.sighted[cluster]
 	if s == nil {
@@ -223,7 +214,7 @@ func (in *inside) pods(ctx context.Context, cluster string, maxAge time.Duration
 			s.err = fmt.Errorf("%s %w: %w", cluster, errSilent, kube.InSentence(s.err))
 		}
 		if ctx.Err() != nil {
-			s.at = time.Time{} // cut short: nothing was learnt
+			s.at = time.Time{} // cancelled, so do not cache the result
 		}
 	}
 	if s.err == nil && len(s.pods) == 0 {
@@ -232,7 +223,6 @@ func (in *inside) pods(ctx context.Context, cluster string, maxAge time.Duration
 	return s.pods, s.err
 }
 
-// doubt makes the next question look at the pods again.
 func (in *inside) doubt(cluster string) {
 	s := in.sighted[cluster]
 	s.mu.Lock()

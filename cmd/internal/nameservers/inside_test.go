@@ -21,13 +21,13 @@ import (
 
 const insideZone = "bank.example.com"
 
-// pods are the name server's pods of some clusters, each a name server at the end of a pipe.
+// pods simulates DNS server pods, each at the end of a pipe.
 type pods struct {
 	t  *testing.T
 	mu sync.Mutex
-	// handlers are by cluster, then pod; a nil handler leaves every question unanswered.
+	// handlers is keyed by cluster and pod. A nil handler never responds.
 	handlers map[string]map[string]mdns.HandlerFunc
-	errs     map[string]error // of clusters that do not name their pods
+	errs     map[string]error // pod list errors, by cluster
 	lists    int
 }
 
@@ -55,7 +55,6 @@ func (p *pods) DialNameServer(_ context.Context, cluster string, pod kube.NameSe
 	return near, nil
 }
 
-// serveOne is a name server on one stream, until the stream ends.
 func serveOne(stream net.Conn, handler mdns.HandlerFunc) {
 	conn := &mdns.Conn{Conn: stream}
 	defer conn.Close() //nolint:errcheck // the other end is gone
@@ -70,14 +69,13 @@ func serveOne(stream net.Conn, handler mdns.HandlerFunc) {
 	}
 }
 
-// replyTo is a ResponseWriter that only writes.
 type replyTo struct{ *mdns.Conn }
 
 func (r replyTo) Hijack()             {}
 func (r replyTo) TsigStatus() error   { return nil }
 func (r replyTo) TsigTimersOnly(bool) {}
 
-// gives answers each name with its addresses, SERVFAIL for names below a cluster that is unread, and the SOA.
+// gives serves the given addresses and the SOA record, and returns SERVFAIL for names in unread clusters.
 func gives(addresses map[string]string, unread ...string) mdns.HandlerFunc {
 	return func(w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)
@@ -151,7 +149,6 @@ func TestLookupInside(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-lookup-inside.golden")
 }
 
-// TestLookupInsideSilentPod: a pod that takes the question and says nothing ends the lookup at its deadline.
 func TestLookupInsideSilentPod(t *testing.T) {
 	p := newPods(t)
 	p.handlers["eu1"]["b"] = nil
@@ -163,7 +160,7 @@ func TestLookupInsideSilentPod(t *testing.T) {
 	}
 }
 
-// TestLookupInsideLooksAnew: the pods are looked up once a second, and again after a failure.
+// The pods are listed once per second, and again after a failure.
 func TestLookupInsideLooksAnew(t *testing.T) {
 	p := newPods(t)
 	now := time.Unix(1e9, 0)
@@ -185,7 +182,7 @@ func TestLookupInsideLooksAnew(t *testing.T) {
 		t.Errorf("%d lists a second later, %v", p.lists, err)
 	}
 	right := p.handlers["eu1"]["a"]
-	p.handlers["eu1"] = map[string]mdns.HandlerFunc{"c": right} // rolled: the pods seen are gone
+	p.handlers["eu1"] = map[string]mdns.HandlerFunc{"c": right} // the cached pods were replaced
 	if err := look(); err == nil {
 		t.Error("a deleted pod was queried")
 	}
@@ -194,7 +191,6 @@ func TestLookupInsideLooksAnew(t *testing.T) {
 	}
 }
 
-// TestLookupBoth: servers outside and inside must agree.
 func TestLookupBoth(t *testing.T) {
 	all := []Answer{{"10.0.0.53:53", []string{"10.1.0.4"}}, {"the name server use1/a", []string{"10.1.0.4"}}}
 	if got, err := agreed(all); err != nil || !slices.Equal(got, []string{"10.1.0.4"}) {

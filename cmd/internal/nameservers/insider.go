@@ -10,27 +10,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// othersGrace is how long readiness waits for the other clusters after the own one was read, so that a new pod does not
-// take over from one that knows more. It waits no longer, since they may be unreachable.
+// othersGrace is how long readiness waits for the other clusters after the local one has synced, so that a new pod does not replace one
+// that has more records. The wait is limited because they may be unreachable.
 const othersGrace = 5 * time.Second
 
-// Insider is the name server inside one cluster: a server that watches all clusters, and needs no more than EndpointSlices
-// and the record.
+// Insider is the DNS server that runs inside one cluster. It watches all clusters, and reads only their EndpointSlices and state
+// ConfigMaps.
 type Insider struct {
 	Topology *regions.Topology
-	Own      string // the cluster that it runs in
+	Own      string
 	Ways     map[string]Way
 	Server   *serve.Server
 	Slots    *RecordedSlots
 	Now      func() time.Time
 
 	mu      sync.Mutex
-	ownRead time.Time // when its own cluster was first seen to be read; zero: not yet
-	settled bool      // it was ready once
+	ownRead time.Time // zero until the local cluster has synced
+	settled bool
 }
 
-// Ready returns why the name server should not be asked yet. Once it is ready it stays so: what it knows about a cluster
-// that went silent is better than nothing.
+// Ready returns an error until the server is ready for queries. It then stays ready, because stale records of an unreachable cluster are
+// better than none.
 func (in *Insider) Ready() error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -42,7 +42,7 @@ func (in *Insider) Ready() error {
 	return err
 }
 
-// unready returns why the name server is not ready now. The caller must have locked mu.
+// unready requires the caller to hold mu.
 func (in *Insider) unready() error {
 	if _, err := in.Slots.Known(); err != nil && !in.Slots.HasRead(in.Own) {
 		return fmt.Errorf("the state ConfigMap of cluster %s has not been read yet", in.Own)
@@ -65,7 +65,7 @@ func (in *Insider) unready() error {
 	return nil
 }
 
-// awaits tells whether a cluster is watched and was not read yet.
+// awaits reports whether a cluster is watched but has not synced yet.
 func (in *Insider) awaits(cluster string) bool {
 	return slices.ContainsFunc(in.Server.Status(), func(s serve.SourceStatus) bool { return s.Cluster == cluster && !s.Synced })
 }

@@ -16,14 +16,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// noWay is a cluster for which there is no client.
 type noWay struct{}
 
 func (noWay) Client() (kubernetes.Interface, <-chan struct{}, error) {
 	return nil, nil, errors.New("no client in this test")
 }
 
-// TestInsiderReady: it is ready once its own cluster was read, after a moment for the others that can be asked, and then for good.
+// The server becomes ready when the local cluster has synced, after a grace period for other reachable clusters, and stays ready.
 func TestInsiderReady(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "bank.db.example.com"},

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestKeyFileIncludes: a key file may include others from anywhere on the machine, as named.conf does.
+// Like named.conf, a key file may include files from anywhere on the machine.
 func TestKeyFileIncludes(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
@@ -39,7 +39,7 @@ func TestKeyFileIncludes(t *testing.T) {
 	}
 }
 
-// TestRenewableKeys: something that is not a regular file may give its key only once, such as the pipe of `<(command)`.
+// Other files, such as the pipe of `<(command)`, may be readable only once.
 func TestRenewableKeys(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

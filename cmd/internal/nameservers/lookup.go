@@ -15,19 +15,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// NoLookupTool is why nothing can be asked in a replica, however often one tries.
+// NoLookupTool explains a permanent failure to run DNS lookups in a replica.
 const NoLookupTool = "the image has neither getent nor nslookup"
 
 const (
-	// execTimeout is longer than a resolver takes to give up on one name server: 5 s, twice (resolv.conf(5)).
+	// execTimeout exceeds a resolver's timeout for one DNS server: two attempts of 5 s (resolv.conf(5)).
 	execTimeout    = 15 * time.Second
 	notFoundGetent = 2 // getent(1): a key could not be found
 	noSuchCommand  = 127
 )
 
-// replicaVantage asks in the first ready replica of a cluster.
+// replicaVantage runs lookups in the first ready replica of a cluster.
 func (z Zone) replicaVantage(o planner.Observation) matrix.Vantage {
-	addresses := func(q matrix.Question) bool { return q.Kind == matrix.ForAddresses } // no tool that images have asks for others
+	addresses := func(q matrix.Question) bool { return q.Kind == matrix.ForAddresses } // the tools in images only resolve addresses
 	v := matrix.Vantage{Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: lookupsAtOnce, Asks: addresses}
 	for _, pod := range o.State.Pods {
 		if pod.Up() {
@@ -46,13 +46,13 @@ func (z Zone) replicaVantage(o planner.Observation) matrix.Vantage {
 	return v
 }
 
-// askReplica asks with what the image has, without a shell: getent, which looks names up as every program does, or nslookup.
+// askReplica resolves names without a shell. It prefers getent, which uses the system resolver, and falls back to nslookup.
 func (z Zone) askReplica(id regions.ReplicaID) func(context.Context, matrix.Question) ([]string, error) {
-	var noGetent atomic.Bool // each command that is tried costs the node as much as a small pod
+	var noGetent atomic.Bool // each exec attempt costs the node as much as a small pod
 	return func(ctx context.Context, q matrix.Question) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, execTimeout)
 		defer cancel()
-		bare := strings.TrimSuffix(q.Name, ".") // as the database gets it
+		bare := strings.TrimSuffix(q.Name, ".") // the form that the database uses
 		if !noGetent.Load() {
 			result, err := z.Exec(ctx, id, []string{"getent", "ahosts", bare})
 			if !lacks(err, result.ExitCode) {
@@ -85,8 +85,8 @@ func toldByGetent(result rollout.ExecResult, err error) ([]string, error) {
 	}
 }
 
-// toldByNslookup tells a name that does not exist from a lookup that failed, and from a server that gave no answer:
-// nslookup ends with the same code in all three cases.
+// toldByNslookup distinguishes a nonexistent name, a failed lookup and an unreachable server by nslookup's output, because the exit code
+// is the same for all three.
 func toldByNslookup(result rollout.ExecResult) ([]string, error) {
 	addresses, said := addressesOfNslookup(result.Stdout), result.Stdout+result.Stderr
 	if result.ExitCode == 0 || len(addresses) > 0 || containsAny(said, "NXDOMAIN", "No answer", "No such", "can't resolve") {
@@ -103,8 +103,8 @@ func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// lacks tells whether a command is not in the image, by the words of runc ("executable file not found in $PATH"), crun
-// ("executable file `getent` not found in $PATH") or a shell's code.
+// lacks recognises a shell's exit code 127, and the messages of runc ("executable file not found in $PATH") and crun ("executable file
+// `getent` not found in $PATH").
 func lacks(err error, code int) bool {
 	if err == nil {
 		return code == noSuchCommand
@@ -113,7 +113,7 @@ func lacks(err error, code int) bool {
 	return strings.Contains(said, "executable file") && strings.Contains(said, "not found")
 }
 
-// addressesOfGetent reads what `getent ahosts NAME` prints: on each line an address and a kind of socket.
+// addressesOfGetent parses the output of `getent ahosts NAME`: an address and a socket type on each line.
 func addressesOfGetent(text string) []string {
 	var out []netip.Addr
 	for line := range strings.Lines(text) {
@@ -124,8 +124,8 @@ func addressesOfGetent(text string) []string {
 	return sortedTexts(out)
 }
 
-// addressesOfNslookup reads what `nslookup NAME` prints, of BIND or busybox: the server first, then a line
-// "Address: …" or "Address 1: …" for each address after the name.
+// addressesOfNslookup parses the output of BIND's or BusyBox's `nslookup NAME`: the server, the name, and then a line "Address: …" or
+// "Address 1: …" for each address.
 func addressesOfNslookup(text string) []string {
 	var out []netip.Addr
 	named := false

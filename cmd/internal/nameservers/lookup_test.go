@@ -55,13 +55,12 @@ func TestAddressesOfTools(t *testing.T) {
 	}
 }
 
-// The words of a tool that failed are an answer, a failure of one name, or no answer at all.
 func TestNslookupTellsSilenceFromDenial(t *testing.T) {
 	tests := []struct {
 		name   string
 		result rollout.ExecResult
 		want   []string
-		err    string // of what the tool has said
+		err    string // a substring of the error
 		silent bool
 	}{
 		{
@@ -117,7 +116,7 @@ func TestLacks(t *testing.T) {
 	}
 }
 
-// Whatever a tool in somebody's image prints, only addresses are read from it.
+// The parsers return only valid addresses, whatever the tool prints.
 func FuzzAddressesOfTools(f *testing.F) {
 	f.Add("10.1.0.4 STREAM a\n", "Name: a\nAddress 1: fd00::4 x\n")
 	f.Fuzz(func(t *testing.T, getent, nslookup string) {

@@ -14,28 +14,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Client asks name servers over the wire; all of them must agree.
+// Client queries a deployment's DNS servers and requires them all to agree.
 type Client struct {
 	client  query.Client
 	servers []string // host:port
-	inside  *inside  // those inside the clusters; nil: there are none
-	// partial: a region is silent, and servers may be lost with it. Those that answer must still agree.
+	inside  *inside  // nil if there are no in-cluster DNS servers
+	// partial is set during a region outage, which may affect DNS servers. Those that respond must still agree.
 	partial bool
 }
 
 var _ rollout.Authority = Client{}
 
-// lookupTimeout limits the questions about one name to all servers outside of the clusters.
+// lookupTimeout limits the lookup of one name on all external servers.
 const lookupTimeout = 2 * time.Second
 
-// Answer is what one server answers for a name.
+// Answer is one server's response for a name.
 type Answer struct {
 	server    string
 	addresses []string // sorted
 }
 
-// Lookup returns the addresses that every server gives for the name, those inside the
-// clusters included.
+// Lookup returns the addresses for a name, if all external and in-cluster servers agree on them.
 func (a Client) Lookup(ctx context.Context, name string) ([]string, error) {
 	all, err := a.askServers(ctx, name)
 	if err != nil {
@@ -77,7 +76,7 @@ func (a Client) askServers(ctx context.Context, name string) ([]Answer, error) {
 	return all, nil
 }
 
-// ask gives a server that may be lost only its share of the time.
+// ask gives a server that may be unreachable only its share of the timeout.
 func (a Client) ask(ctx context.Context, server, name string) (query.Answer, error) {
 	if a.partial {
 		var cancel context.CancelFunc
@@ -87,7 +86,7 @@ func (a Client) ask(ctx context.Context, server, name string) (query.Answer, err
 	return a.client.LookupAddresses(ctx, server, name)
 }
 
-// Answers asks every ready replica of the name server inside the cluster.
+// Answers checks that every ready DNS server pod in the cluster serves the DNS zone and has synced with all clusters.
 func (a Client) Answers(ctx context.Context, cluster string) error {
 	if a.inside == nil {
 		return errors.New("the topology has no in-cluster DNS server")
@@ -95,7 +94,6 @@ func (a Client) Answers(ctx context.Context, cluster string) error {
 	return a.inside.answers(ctx, cluster)
 }
 
-// agreed returns the addresses that all of them answer.
 func agreed(all []Answer) ([]string, error) {
 	if len(all) == 0 {
 		return nil, errors.New("cannot check DNS records: the topology specifies no DNS server")
@@ -116,7 +114,6 @@ func listed(addresses []string) string {
 	return strings.Join(addresses, " ")
 }
 
-// authoritative accepts an answer that proves something: it speaks for the zone, and is no failure.
 func authoritative(server, name string, answer query.Answer) (Answer, error) {
 	if err := proves(server, name, answer.Authoritative, answer.Rcode); err != nil {
 		return Answer{}, err
@@ -124,10 +121,10 @@ func authoritative(server, name string, answer query.Answer) (Answer, error) {
 	return Answer{server, texts(answer.Addresses)}, nil
 }
 
-// provesNothing is the error of an answer that came, and says nothing about the zone.
+// provesNothing reports a response that is not authoritative or has an error code.
 type provesNothing struct{ error }
 
-// proves returns nil for an answer that speaks for the zone.
+// proves accepts an authoritative NOERROR or NXDOMAIN response.
 func proves(server, name string, authoritative bool, rcode string) error {
 	if !authoritative {
 		return provesNothing{fmt.Errorf("%s is not authoritative for %s (%s)", server, name, rcode)}
@@ -147,9 +144,8 @@ func texts(addresses []netip.Addr) []string {
 	return out
 }
 
-// Standing returns a Client for the name servers that the topology names: by their addresses, inside the clusters, or both.
-// If not all clusters answer, it makes do with the servers that do. The text says where they are; it is false if the
-// topology names none. Those inside a leaving cluster are not asked: they go with it.
+// Standing returns a Client for the topology's external and in-cluster DNS servers, a description of them, and whether there are any. If
+// some clusters are unreachable, the Client uses the servers that respond. It skips the servers in clusters that are being removed.
 func (z Zone) Standing(answering []string) (Client, string, bool) {
 	answering = slices.DeleteFunc(slices.Clone(answering), func(cluster string) bool { return regions.Leaves(z.Topology, cluster) })
 	z.Topology = regions.Staying(z.Topology)
@@ -159,13 +155,14 @@ func (z Zone) Standing(answering []string) (Client, string, bool) {
 		where = append(where, "DNS servers at "+strings.Join(out.servers, ", "))
 	}
 	if z.Topology.NameServerInCluster() != nil {
-		out.inside = z.inside(answering) // each question to a silent cluster would take its time
+		out.inside = z.inside(answering) // each query to an unreachable cluster would time out
 		where = append(where, "the in-cluster DNS servers of "+strings.Join(z.names(), ", "))
 	}
 	return out, "DNS records are checked against " + strings.Join(where, " and "), len(where) > 0
 }
 
-// Own starts a name server in this process, which watches these clusters. The text says where it is; the returned function ends it.
+// Own starts a DNS server in this process that watches the clusters. It returns a Client for the server, a description, and a function
+// that stops it.
 func (z Zone) Own(ctx context.Context, slots []regions.ReplicaID, clusters []string) (Client, string, func() error, error) {
 	failed := func(err error) (Client, string, func() error, error) {
 		return Client{}, "", nil, fmt.Errorf("cannot start the DNS server for %s: %w", z.Topology.Spec.DNS.Zone, err)

@@ -14,15 +14,13 @@ import (
 )
 
 const (
-	// recordEvery is how often the clusters' records are read again.
 	recordEvery = 10 * time.Second
-	// recordRetry is how soon they are read again while they do not tell which replicas the seed names belong to.
+	// recordRetry applies while the targets of the seed DNS names are unknown.
 	recordRetry = 2 * time.Second
 )
 
-// SeedsKnown returns why it is not known which replicas the seed names belong to: clusters are missing, and none of those
-// observed has them on record. A new cluster has no record, and without one other replicas may be chosen than the database
-// was told.
+// SeedsKnown returns an error if some clusters are unreachable and none of the others records the targets of the seed DNS names. A new
+// cluster has no state ConfigMap, and computing the targets without one could select other replicas than before.
 func SeedsKnown(observed []planner.Observation, missing error) error {
 	if missing == nil {
 		return nil
@@ -36,7 +34,7 @@ func SeedsKnown(observed []planner.Observation, missing error) error {
 		"target replicas in its state ConfigMap: %w", missing)
 }
 
-// RecordedSlots keeps the seed names of a long-running server at the replicas that the clusters have on record.
+// RecordedSlots keeps a long-running server's seed DNS names pointed at the replicas that the state ConfigMaps record.
 type RecordedSlots struct {
 	topology *regions.Topology
 	way      func(cluster string) Way
@@ -44,19 +42,19 @@ type RecordedSlots struct {
 	now      func() time.Time
 	log      *slog.Logger
 
-	known chan struct{} // closed once it is known which replicas these are
+	known chan struct{} // closed when the seed targets are known
 	once  gosync.Once
-	read  gosync.Map // by cluster, the record that was last read, whatever is in it
+	read  gosync.Map // cluster → the state that was last read
 }
 
-// NewRecordedSlots reads nothing yet. way returns the way into each cluster.
+// NewRecordedSlots returns a tracker that has not read any state yet.
 func NewRecordedSlots(
 	t *regions.Topology, way func(string) Way, server *serve.Server, now func() time.Time, log *slog.Logger,
 ) *RecordedSlots {
 	return &RecordedSlots{topology: t, way: way, server: server, now: now, log: log, known: make(chan struct{})}
 }
 
-// Known returns an error as long as the replicas are not known; the channel is closed once they are.
+// Known returns an error until the seed targets are known, and a channel that is closed when they are.
 func (r *RecordedSlots) Known() (<-chan struct{}, error) {
 	select {
 	case <-r.known:
@@ -67,13 +65,13 @@ func (r *RecordedSlots) Known() (<-chan struct{}, error) {
 	}
 }
 
-// HasRead tells whether a cluster's record was read.
+// HasRead reports whether a cluster's state ConfigMap has been read.
 func (r *RecordedSlots) HasRead(cluster string) bool {
 	_, read := r.read.Load(cluster)
 	return read
 }
 
-// Follow reads the records again and again, until ctx is done. What cannot be read changes nothing.
+// Follow updates the seed targets until ctx is done. A failed read leaves them unchanged.
 func (r *RecordedSlots) Follow(ctx context.Context) {
 	var told serve.Told
 	for ctx.Err() == nil {
@@ -104,8 +102,8 @@ func (r *RecordedSlots) look(ctx context.Context) error {
 	return nil
 }
 
-// records returns the records last read, and why some cannot be read now: a silent cluster may have a newer one than the
-// others. All are asked at once, so that one that hangs does not delay the others.
+// records reads the clusters in parallel, and returns the last known state of each with the errors of failed reads. It keeps an
+// unreachable cluster's state, which may be newer than that of the others.
 func (r *RecordedSlots) records(ctx context.Context) (observed []planner.Observation, missing error) {
 	clusters := r.topology.OrderedClusters()
 	errs := make([]error, len(clusters))

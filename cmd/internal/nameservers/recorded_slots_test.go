@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// TestSeedsKnown: a new cluster alone, without a record, does not say where the seed names point.
+// A new cluster without a state ConfigMap is not enough to determine the seed targets.
 func TestSeedsKnown(t *testing.T) {
 	recorded := planner.Observation{Cluster: "use1"}
 	recorded.State.Record.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
@@ -41,7 +41,6 @@ func TestSeedsKnown(t *testing.T) {
 	}
 }
 
-// recordOf is a cluster with a record, which can be silent.
 type recordOf struct {
 	cluster string
 	regions.Record
@@ -59,8 +58,7 @@ func (r *recordOf) ReadRecord(context.Context, string, string) (regions.Record, 
 	return r.Record, nil
 }
 
-// TestSeedsAfterAClusterWasAdded: the new cluster has no record yet, and as long as no other one can be asked, the seed
-// names are not made up.
+// The seed targets stay unknown while only a new cluster, which has no state ConfigMap, is reachable.
 func TestSeedsAfterAClusterWasAdded(t *testing.T) {
 	t.Parallel()
 	added, settled := &recordOf{cluster: "par2"}, &recordOf{cluster: "par1"}
@@ -105,8 +103,7 @@ func TestSeedsAfterAClusterWasAdded(t *testing.T) {
 	}
 }
 
-// TestRecordsOutliveTheirCluster: what was read from a cluster counts while it is silent. Otherwise a cluster with an older
-// record would turn the seed names back.
+// Otherwise a cluster with an older state ConfigMap would revert the seed DNS names.
 func TestRecordsOutliveTheirCluster(t *testing.T) {
 	topology := &regions.Topology{Spec: regions.Spec{Regions: []regions.Region{{
 		Name: "us", Clusters: []regions.Cluster{{Name: "use1", Replicas: 1}, {Name: "usw1", Replicas: 1}},

@@ -8,13 +8,12 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// unreadRecord is a cluster whose record cannot be read now.
 type unreadRecord struct {
 	cluster string
 	err     error
 }
 
-// unreadRecords is the error of the clusters whose records cannot be read, in rollout order.
+// unreadRecords lists the clusters whose state ConfigMap cannot be read, in rollout order.
 type unreadRecords []unreadRecord
 
 func (u unreadRecords) Error() string {
@@ -38,14 +37,13 @@ func (u unreadRecords) list(separator string, describe func(unreadRecord) string
 	return strings.Join(out, separator)
 }
 
-// tell logs whether it is known which replicas the seed names belong to, if that is news. The reason is another one if
-// other clusters are missing, or if they refuse instead of being silent: the rest of an error differs from one attempt to
-// the next.
+// tell logs when the seed targets become unknown or known again, with periodic reminders. A failure counts as new only if the affected
+// clusters or the kind of error change, because the details differ between attempts.
 func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	if err == nil {
 		if *told != (serve.Told{}) {
 			r.log.Warn("a state ConfigMap is readable again; resuming updates of the seed DNS names (join " +
-				"addresses)") // as loud as the failure
+				"addresses)") // same level as the failure
 		}
 		*told = serve.Told{}
 		return

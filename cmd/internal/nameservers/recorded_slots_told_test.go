@@ -15,9 +15,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// TestUnknownSeedsAreToldOnce: if the replicas behind the seed names are not known, that is logged in full when it begins
-// and when the reason changes, briefly while it lasts, and once more when it ends. Details that differ from one attempt to
-// the next are no change.
+// The failure is logged in full when it starts or its reason changes, briefly while it lasts, and once more on recovery. Details that
+// differ between attempts do not count as a change.
 func TestUnknownSeedsAreToldOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		topology := &regions.Topology{Metadata: regions.Metadata{Name: "shop"}, Spec: regions.Spec{

@@ -9,19 +9,18 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// rekeyed is a publisher that reads its keys again before each use: a mounted Secret changes beneath a process that runs
-// for months. While they cannot be read, as in the middle of a change, the last ones stay in use.
+// rekeyed reloads its TSIG keys before each use, because a mounted Secret can change while the process runs. If the keys cannot be read,
+// for example during an update, it keeps the previous ones.
 type rekeyed struct {
 	open func() (p dns.Provider, warnings []string, err error)
 	log  *slog.Logger
 
 	mu   sync.Mutex
 	last dns.Provider
-	said []string // what was wrong with the keys when they were last looked at
+	said []string
 }
 
-// newRekeyed reads the keys once: if something is wrong with them at the beginning, that is an error. Keys that are not
-// renewable are never read again.
+// newRekeyed fails if the keys cannot be loaded initially. Unless they are reloadable, they are read only once.
 func newRekeyed(open func() (dns.Provider, []string, error), renewable bool, log *slog.Logger) (dns.Provider, error) {
 	first, warnings, err := open()
 	if err != nil {
@@ -35,19 +34,19 @@ func newRekeyed(open func() (dns.Provider, []string, error), renewable bool, log
 	return r, nil
 }
 
-// Caps returns those of the publisher, which do not depend on keys.
+// Caps returns the provider's capabilities, which do not depend on the keys.
 func (r *rekeyed) Caps() dns.Caps {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.last.Caps()
 }
 
-// Read reads with the keys as they are now.
+// Read reads records with the current keys.
 func (r *rekeyed) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	return r.now().Read(ctx, zone, names)
 }
 
-// Apply writes with the keys as they are now.
+// Apply writes changes with the current keys.
 func (r *rekeyed) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
 	return r.now().Apply(ctx, zone, sets)
 }
@@ -60,8 +59,7 @@ func (r *rekeyed) now() dns.Provider {
 	return r.take(opened, warnings)
 }
 
-// take returns the publisher to use from now on: opened or, if that is nil, the last one. A warning is logged if it was not
-// there at the last look.
+// take switches to opened unless it is nil, logs new warnings, and returns the provider to use.
 func (r *rekeyed) take(opened dns.Provider, warnings []string) dns.Provider {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/dns/dnstest"
 )
 
-// TestRekeyed: each use is with the newest keys that could be read, and it is logged once if keys cannot be read.
+// Each call uses the newest readable keys, and a read error is logged once.
 func TestRekeyed(t *testing.T) {
 	t.Parallel()
 	zones := map[string]dns.Provider{}

@@ -14,18 +14,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keySource says where a TSIG key of the topology comes from.
 type keySource struct {
-	path, prefix               string // of the fields, such as spec.dns.publish[0].rfc2136 and the key of keyFile
+	path, prefix               string // for error messages: spec.dns.publish[0].rfc2136, and "key" or "transferKey"
 	name, file, env, algorithm string
 }
 
-// WriterAttempts is how often a long-running writer sends a message with which the server fails. It comes back to that
-// message by itself, and while it is busy with one that cannot be written, the names of pods that move have to wait.
+// WriterAttempts limits how often a long-running writer sends a failing update. It is low because the writer retries later anyway, and
+// each attempt delays the records of other pods.
 const WriterAttempts = 3
 
-// Targets returns the primaries into which the topology has names written, with their keys. Each message is sent so many
-// times (0: as rfc2136 has it). Nothing is asked yet. All problems with keys are reported together.
+// Targets returns the topology's RFC 2136 primary servers with their keys, without contacting them. attempts limits the sends per
+// message; 0 selects the default. All key errors are reported together.
 func (z Zone) Targets(env func(string) string, attempts int) ([]sync.Target, error) {
 	var out []sync.Target
 	var problems *multierror.Error
@@ -49,7 +48,7 @@ func (z Zone) target(env func(string) string, path string, p regions.RFC2136Publ
 	return sync.Target{Server: p.Server, Zone: p.Zone, Reverse: p.ReverseZones, Provider: publisher}, nil
 }
 
-// renewable tells whether key files can be read again: a pipe, which a shell makes of a command, can be read once.
+// renewable reports whether the files are regular files. A pipe from process substitution can be read only once.
 func (z Zone) renewable(files ...string) bool {
 	for _, file := range files {
 		if file == "" {
@@ -62,7 +61,7 @@ func (z Zone) renewable(files ...string) bool {
 	return true
 }
 
-// beside returns the path of a file that the topology names: relative paths begin at the topology's directory.
+// beside resolves a relative path against the topology's directory.
 func (z Zone) beside(file string) string {
 	if filepath.IsAbs(file) {
 		return file
@@ -70,7 +69,7 @@ func (z Zone) beside(file string) string {
 	return filepath.Join(filepath.Dir(z.File), file)
 }
 
-// publisher returns a publisher for a server, with the keys as they are now, and what is weak about them.
+// publisher returns a publisher with the current keys, and warnings about weak keys.
 func (z Zone) publisher(
 	env func(string) string, path string, p regions.RFC2136Publisher, attempts int,
 ) (dns.Provider, []string, error) {
@@ -97,7 +96,7 @@ func (z Zone) publisher(
 	return opened, warnings, nil
 }
 
-// key reads a TSIG key, and returns what is weak about it. No error shows the key.
+// key returns a key and warnings about its weaknesses. Errors never include the key.
 func (z Zone) key(env func(string) string, s keySource) (rfc2136.Key, []string, error) {
 	var key rfc2136.Key
 	var warnings []string
@@ -127,7 +126,7 @@ func (z Zone) key(env func(string) string, s keySource) (rfc2136.Key, []string, 
 	return key, warnings, nil
 }
 
-// ReadKeyFile reads a file of this machine, and what it includes from anywhere on it.
+// ReadKeyFile reads a local key file, which may include files from anywhere on this machine.
 func ReadKeyFile(file, name string) (rfc2136.Key, []string, error) {
 	absolute, err := filepath.Abs(file)
 	if err != nil {
@@ -148,7 +147,7 @@ func keyOfEnvironment(env func(string) string, s keySource) (rfc2136.Key, []stri
 	return key, key.Warnings(), nil
 }
 
-// Writer returns a writer that keeps the zones of the targets up to date.
+// Writer returns a writer that keeps the targets' DNS zones up to date.
 func (f *Followed) Writer(targets []sync.Target, elector sync.Elector, o dns.Options) (*sync.Writer, error) {
 	return sync.New(sync.Config{
 		Source: f, Targets: targets, Elector: elector, Options: o, Now: f.Zone.Now, Random: rand.Float64,

@@ -16,11 +16,12 @@ import (
 
 const (
 	askTimeout    = 3 * time.Second
-	asksAtOnce    = 16 // at a name server
-	lookupsAtOnce = 4  // in a replica
+	asksAtOnce    = 16
+	lookupsAtOnce = 4
 )
 
-// Vantages returns every name server of the topology, the named resolvers and, if fromClusters is set, a replica of every cluster.
+// Vantages returns the locations to resolve names from: the topology's DNS servers, the given resolvers and, if fromClusters is set, a
+// replica in each cluster.
 func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.Vantage {
 	var out []matrix.Vantage
 	reverse := map[string][]string{}
@@ -76,7 +77,7 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 	return out
 }
 
-// ReverseZones returns the zones in which primaries have PTR records.
+// ReverseZones returns the DNS zones in which the primary servers hold PTR records.
 func (z Zone) ReverseZones() []string {
 	var out []string
 	for _, p := range z.Topology.Updated() {
@@ -85,7 +86,7 @@ func (z Zone) ReverseZones() []string {
 	return out
 }
 
-// askServer asks a name server for addresses or for records of a type. wrong returns why an answer says nothing.
+// askServer returns a function that queries a DNS server. validate rejects inconclusive responses.
 func askServer(
 	client query.Client, server string, wrong func(name string, answer query.Records) error,
 ) func(context.Context, matrix.Question) ([]string, error) {
@@ -111,8 +112,8 @@ func askServer(
 	}
 }
 
-// askInside asks all ready pods of the name server inside a cluster, which must agree. If something fails before an answer
-// came, that is about the name server, whatever the question.
+// askInside returns a function that queries all ready DNS server pods of a cluster, which must agree. A failure without a response is
+// attributed to the server instead of the queried name.
 func askInside(in *inside, cluster string) func(context.Context, matrix.Question) ([]string, error) {
 	return func(ctx context.Context, q matrix.Question) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, insideTimeout)
@@ -145,7 +146,6 @@ func askStream(ctx context.Context, stream net.Conn, label string, q matrix.Ques
 	return Answer{label, answer.Values}, proves(label, q.Name, answer.Authoritative, answer.Rcode)
 }
 
-// resolves returns why a resolver's answer is none.
 func resolves(_ string, answer query.Records) error {
 	if answer.Rcode != "NOERROR" && answer.Rcode != "NXDOMAIN" {
 		return fmt.Errorf("the resolver returned %s", answer.Rcode)

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// A name server inside a cluster that cannot be reached says so once; one whose pods answer with a failure does for each name.
+// An unreachable in-cluster DNS server is reported once; a failure response is reported for each name.
 func TestAskInsideTellsSilenceFromFailure(t *testing.T) {
 	t.Parallel()
 	srv := func(w mdns.ResponseWriter, q *mdns.Msg) {

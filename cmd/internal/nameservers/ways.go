@@ -9,18 +9,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// NameSource is a cluster whose names are served.
+// NameSource reads a cluster whose DNS records are served.
 type NameSource interface {
 	Clientset() kubernetes.Interface
 	ReadRecord(ctx context.Context, namespace, deployment string) (regions.Record, error)
 }
 
-// Way returns the present way into a cluster, or why there is none; the channel is closed when another way has taken its place.
+// Way returns a cluster's current client, or why there is none. The channel is closed when the client is replaced.
 type Way func() (NameSource, <-chan struct{}, error)
 
 var _ serve.Connector = Way(nil)
 
-// Client returns the typed client of the present way.
+// Client returns the current clientset.
 func (w Way) Client() (kubernetes.Interface, <-chan struct{}, error) {
 	cluster, replaced, err := w()
 	if err != nil {

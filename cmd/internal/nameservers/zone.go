@@ -1,6 +1,5 @@
-// Package nameservers is what quorate has to do with the name servers of a deployment: it runs one, asks those that the
-// topology names, and writes the names into the zones of others. Everything that it has to know about the deployment comes
-// with a Zone.
+// Package dnsservers runs a deployment's DNS server, queries the DNS servers that the topology names, and writes records to external DNS
+// zones. Start with [Zone], which holds the deployment's configuration.
 package nameservers
 
 import (
@@ -21,21 +20,21 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Zone is what name servers, and those who ask them, have to know about a deployment.
+// Zone holds the deployment's configuration that DNS servers and their clients need.
 type Zone struct {
 	Topology *regions.Topology
-	File     string                                 // the topology; the keys that it names lie beside it
-	Ports    []dns.Port                             // that clients discover by SRV records
-	Services func(cluster string) map[string]string // the governing Services of its pools: pool → service
+	File     string                                 // key file paths are relative to its directory
+	Ports    []dns.Port                             // published in SRV records
+	Services func(cluster string) map[string]string // pool → governing Service
 	Clusters map[string]*kube.Cluster
 	// Exec runs a command in a replica.
 	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
 	Now       func() time.Time
 	Log       *slog.Logger
-	Narration io.Writer // where waits say what they wait for
+	Narration io.Writer // receives progress messages
 }
 
-// PortsOf returns the ports that clients discover by SRV records: those of the profile's Services.
+// PortsOf returns the ports of the profile's Services, which are published in SRV records.
 func PortsOf(profile kustomize.Profile) []dns.Port {
 	var out []dns.Port
 	for name, number := range profile.Ports {
@@ -48,16 +47,15 @@ func PortsOf(profile kustomize.Profile) []dns.Port {
 // names returns the clusters in rollout order.
 func (z Zone) names() []string { return regions.ClusterNames(z.Topology) }
 
-// namespace returns the deployment's namespace in a cluster.
 func (z Zone) namespace(cluster string) string {
 	c, _ := z.Topology.ClusterByName(cluster)
 	return c.Namespace
 }
 
-// ServeOption changes what a name server in this process is made with.
+// ServeOption modifies the configuration of an in-process DNS server.
 type ServeOption func(*serve.Config)
 
-// Server returns a name server for the zone in this process, which watches the clusters.
+// Server returns an in-process DNS server for the zone that watches the given clusters.
 func (z Zone) Server(ctx context.Context, slots []regions.ReplicaID, clusters []string, more ...ServeOption) (*serve.Server, error) {
 	config := serve.Config{
 		Topology: z.Topology, Slots: slots, Ports: z.Ports, Addresses: Published(ListenAddress(z.Topology)), Now: z.Now, Log: z.Log,
@@ -74,13 +72,12 @@ func (z Zone) Server(ctx context.Context, slots []regions.ReplicaID, clusters []
 }
 
 const (
-	// syncTimeout limits the first reading of all clusters.
 	syncTimeout = 30 * time.Second
-	// syncQuiet is how long that may take before it is said what is waited for.
+	// syncQuiet is how long the initial sync may take before a progress message is printed.
 	syncQuiet = 2 * time.Second
 )
 
-// Begin runs a server until end is called. It returns when the server has read every cluster once.
+// Begin runs a server until stop is called. It returns when the server has synced with every cluster.
 func (z Zone) Begin(ctx context.Context, server *serve.Server) (end func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
@@ -102,7 +99,7 @@ func (z Zone) waitSynced(ctx context.Context, server *serve.Server) error {
 	return server.WaitSynced(ctx)
 }
 
-// Published returns the addresses of a name server that listens there, if the address to listen on tells them.
+// Published returns the IP of a listen address if other hosts can use it, and otherwise nil.
 func Published(listen string) []netip.Addr {
 	address, err := netip.ParseAddrPort(listen)
 	if err != nil || !Reachable(address.Addr()) {
@@ -111,7 +108,7 @@ func Published(listen string) []netip.Addr {
 	return []netip.Addr{address.Addr()}
 }
 
-// ListenAddress returns where the topology has this process serve names; empty: nowhere.
+// ListenAddress returns the topology's listen address for the DNS server, or "" if there is none.
 func ListenAddress(t *regions.Topology) string {
 	for _, p := range t.Spec.DNS.Publish {
 		if p.Serve != nil && p.Serve.Listen != "" {
@@ -121,7 +118,7 @@ func ListenAddress(t *regions.Topology) string {
 	return ""
 }
 
-// Reachable tells whether others may reach this machine by an address.
+// Reachable reports whether other hosts could reach this machine at the address.
 func Reachable(a netip.Addr) bool {
 	return !a.IsUnspecified() && !a.IsLoopback() && !a.IsMulticast() && a.Zone() == ""
 }

@@ -1,5 +1,5 @@
-// Package netcheck finds out for `quorate preflight` whether the pods of the clusters reach one another and the name
-// servers: it asks in pods of its own, or in replicas that run.
+// Package netcheck checks for `quorate preflight` that pods can reach each other and the DNS servers across clusters. It runs the checks
+// in dedicated probe pods or in running replicas. Start with [Checker.Check].
 package netcheck
 
 import (
@@ -25,22 +25,21 @@ import (
 )
 
 const (
-	// Longest is the longest time that pods may be given to run.
+	// Longest is the upper limit for Options.PodStartTimeout.
 	Longest = 15 * time.Minute
-	// asksFor limits the questions in a pod.
+	// asksFor limits all checks in one pod.
 	asksFor = 30 * time.Second
-	// listensAfter is how long to wait, once a pod runs, until its node finds it listening. A network that keeps nodes from
-	// pods may let pods through, and that is what the pods are asked about: after that time they are asked all the same.
+	// listensAfter is how long to wait for a running pod to become ready. The checks then run anyway, because a network that blocks the
+	// kubelet's probes may still allow pod-to-pod traffic.
 	listensAfter = 10 * time.Second
-	// endsWithin is how long to wait for the pods to end.
-	endsWithin = 30 * time.Second
+	endsWithin   = 30 * time.Second
 )
 
-// Network is what has to be known about the clusters between which the network is checked.
+// Network checks the network between a deployment's clusters.
 type Network struct {
 	Topology *regions.Topology
 	Clusters map[string]*kube.Cluster
-	Desired  map[string][]map[string]any // the objects of the overlays, per cluster
+	Desired  map[string][]map[string]any // overlay objects by cluster
 	// Exec runs a command in a replica.
 	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
 	Now       func() time.Time
@@ -48,16 +47,16 @@ type Network struct {
 	Narration io.Writer
 }
 
-// Options say from where the network is looked at; the zero value: from nowhere.
+// Options selects where the checks run: in probe pods that use Image, or in replicas.
 type Options struct {
 	Image    string
 	Replicas bool
-	Within   time.Duration // for the pods to run
-	// PathsOnly has pods of their own ask for no names: the name server need not run yet.
+	Within   time.Duration
+	// PathsOnly omits the DNS checks in probe pods, for when the DNS server is not running yet.
 	PathsOnly bool
 }
 
-// Check looks at the network from inside the clusters, and notes in each site what was found. Only an interrupt is an error.
+// Check runs the checks from inside the clusters and stores the results in sites. It returns an error only if it is interrupted.
 func (n Network) Check(ctx context.Context, o Options, observed []planner.Observation, sites []preflight.Site) error {
 	p := &prober{Network: n, observed: map[string]planner.Observation{}, refused: map[string]bool{}}
 	for _, o := range observed {
@@ -76,21 +75,21 @@ func (n Network) Check(ctx context.Context, o Options, observed []planner.Observ
 	if ctx.Err() != nil {
 		return cmp.Or(err, context.Cause(ctx))
 	}
-	if err != nil { // what was found is still good
+	if err != nil { // the results are still valid
 		fmt.Fprintln(n.Narration, err)
 	}
 	return nil
 }
 
-// prober asks questions from inside the clusters that answered.
+// prober holds the state of one network check.
 type prober struct {
 	Network
 	observed map[string]planner.Observation
 	mu       sync.Mutex
-	refused  map[string]bool // clusters in which no pod was made, for certain
+	refused  map[string]bool // clusters in which the Job was certainly not created
 }
 
-// answered returns the clusters that can be asked, in rollout order.
+// answered returns the reachable clusters in rollout order.
 func (p *prober) answered() []string {
 	var out []string
 	for _, c := range p.Topology.OrderedClusters() {
@@ -101,7 +100,7 @@ func (p *prober) answered() []string {
 	return out
 }
 
-// each does something for every cluster at once.
+// each calls do in parallel and collects the non-nil results.
 func (p *prober) each(do func(cluster string) *preflight.Probe) map[string]*preflight.Probe {
 	out := map[string]*preflight.Probe{}
 	var mu sync.Mutex
@@ -119,7 +118,7 @@ func (p *prober) each(do func(cluster string) *preflight.Probe) map[string]*pref
 	return out
 }
 
-// fromPods starts a pod in every cluster, waits until all listen, lets each look for the others, and ends them all, whatever happened.
+// fromPods starts a pod in every cluster, waits until all listen, runs the checks, and always deletes the pods.
 func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*preflight.Probe, err error) {
 	id := make([]byte, 4)
 	if _, err := io.ReadFull(p.Random, id); err != nil {
@@ -163,7 +162,7 @@ func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*pre
 }
 
 func (p *prober) job(cluster, name string, o Options) kube.Probe {
-	namespace := "default" // before an installation the deployment's own is not there
+	namespace := "default" // the deployment's namespace does not exist before installation
 	if p.observed[cluster].State.NamespaceExists {
 		c, _ := p.Topology.ClusterByName(cluster)
 		namespace = c.Namespace
@@ -175,7 +174,7 @@ func (p *prober) job(cluster, name string, o Options) kube.Probe {
 	}
 }
 
-// start makes a cluster's pod and waits until it listens; if it does not, the result says why.
+// start creates a cluster's probe Job and waits until its pod listens. On failure, the second result describes the problem.
 func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Options) (kube.ProbeState, *preflight.Probe) {
 	cluster := p.Clusters[name]
 	problem := func(format string, args ...any) *preflight.Probe {
@@ -206,7 +205,7 @@ func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Optio
 	return state, nil
 }
 
-// listening waits until a pod listens, has ended, or has run for so long that its node may be unable to see it listen.
+// listening waits until the pod is ready, has exited, or has been running for readinessGracePeriod.
 func (p *prober) listening(
 	ctx context.Context, cluster *kube.Cluster, job kube.Probe, within time.Duration,
 ) (state kube.ProbeState, err error) {
@@ -228,7 +227,6 @@ func (p *prober) listening(
 	return state, err
 }
 
-// ask lets a cluster's pod check the network.
 func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod string, asked []preflight.Question) *preflight.Probe {
 	ctx, cancel := context.WithTimeout(ctx, asksFor)
 	defer cancel()
@@ -247,7 +245,7 @@ func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod st
 	return preflight.Learned(cluster, "pod "+pod, asked, preflight.ReadAnswers(out))
 }
 
-// end removes the pods of all clusters and waits until they are gone, also after an interrupt.
+// end deletes the Jobs in all clusters and waits until their pods are gone, even after an interrupt.
 func (p *prober) end(ctx context.Context, name string) error {
 	fmt.Fprintln(p.Narration, "deleting the network probe pods")
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endsWithin)

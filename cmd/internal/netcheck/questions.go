@@ -12,10 +12,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ports returns the ports on which the database's pods listen, as the overlay says, without those below 1024: a probe has
-// no right to them.
+// ports returns the database's ports from the overlay, except those below 1024, which an unprivileged probe pod cannot bind.
 func (p *prober) ports(cluster string) []int {
-	const otherwise = 26257 // nothing listens on it in a new pod, so that any will do
+	const otherwise = 26257 // any unprivileged port works in a new pod
 	var out []int
 	for _, port := range preflight.Ports(p.Desired[cluster]) {
 		if port >= 1024 {
@@ -28,10 +27,10 @@ func (p *prober) ports(cluster string) []int {
 	return out
 }
 
-// questions returns those about the targets (address:port) of all other clusters, and those about names.
+// questions returns TCP checks for the targets (address:port) in all other clusters, followed by the DNS checks.
 func (p *prober) questions(cluster string, targets map[string][]string, names []preflight.Question) []preflight.Question {
 	var out []preflight.Question
-	for _, to := range p.answered() { // nobody else has targets
+	for _, to := range p.answered() { // only reachable clusters have targets
 		if to == cluster {
 			continue
 		}
@@ -42,7 +41,7 @@ func (p *prober) questions(cluster string, targets map[string][]string, names []
 	return append(out, names...)
 }
 
-// outside returns questions about the names and name servers that concern a pod which is not one of the database's.
+// outside returns the DNS checks for a pod that is not a replica.
 func (p *prober) outside(cluster string) []preflight.Question {
 	out := []preflight.Question{{Kind: preflight.AskName, Target: "kubernetes.default.svc"}}
 	name := strings.TrimSuffix(dns.SlotName(p.Topology.Spec.DNS.Zone, 0), ".")
@@ -59,7 +58,7 @@ func (p *prober) outside(cluster string) []preflight.Question {
 	return out
 }
 
-// fromReplicas lets one ready replica of every cluster look for the replicas of the others, and for all names.
+// fromReplicas uses one ready replica per cluster to connect to the other clusters' replicas and to resolve all replica names.
 func (p *prober) fromReplicas(ctx context.Context) map[string]*preflight.Probe {
 	targets, from := map[string][]string{}, map[string]regions.ReplicaID{}
 	var names []preflight.Question
@@ -74,7 +73,7 @@ func (p *prober) fromReplicas(ctx context.Context) map[string]*preflight.Probe {
 			for _, port := range preflight.Ports(p.Desired[cluster]) {
 				targets[cluster] = append(targets[cluster], net.JoinHostPort(pod.IPs[0], strconv.Itoa(port)))
 			}
-			if p.Topology.Spec.Advertised == "" { // otherwise replicas know one another by other names
+			if p.Topology.Spec.Advertised == "" { // otherwise the replicas advertise other names
 				names = append(names, preflight.Question{
 					Kind: preflight.AskName, Target: strings.TrimSuffix(dns.ReplicaName(p.Topology, pod.ID), "."),
 				})
@@ -102,7 +101,7 @@ func (p *prober) askReplica(ctx context.Context, replica regions.ReplicaID, aske
 	switch {
 	case err != nil && strings.Contains(err.Error(), "executable file not found"), err == nil && result.ExitCode == 127:
 		problem = "the image does not include bash"
-	case err != nil: // without the script, which is of no use to anybody who reads this
+	case err != nil: // omit the script from the message
 		problem = strings.ReplaceAll(err.Error(), strings.Join(argv, " "), argv[0])
 	case result.ExitCode != 0:
 		problem = fmt.Sprintf("bash exited with code %d: %s", result.ExitCode, strings.TrimSpace(result.Stderr))

@@ -1,6 +1,5 @@
-// Command pictures turns what a terminal shows into an SVG picture: `tmux capture-pane -p -e` on
-// standard input, the picture on standard output. It draws the pictures of the documentation
-// (docs/terminal/capture.sh).
+// Command pictures converts the output of `tmux capture-pane -p -e` on standard input to an SVG image on standard output.
+// docs/terminal/capture.sh uses it for the documentation's screenshots. Start with renderSVG.
 package main
 
 import (

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Sizes of the picture, in its own units.
+// Dimensions in SVG user units, and colours.
 const (
 	cellWidth  = 8.4
 	lineHeight = 19
@@ -19,17 +19,15 @@ const (
 	dimInk     = "#8b929b"
 )
 
-// rendition is a Select Graphic Rendition (SGR, ECMA-48 section 8.3.117) that tmux writes: an escape, its parameters, an m.
+// rendition matches a Select Graphic Rendition escape sequence (ECMA-48 section 8.3.117).
 var rendition = regexp.MustCompile(`\x1b\[([0-9;]*)m`)
 
-// pen is how the text that follows looks.
 type pen struct {
 	ink       string
 	bold, dim bool
 }
 
-// picture draws the lines that a terminal shows, the trailing empty ones left out. A rendition
-// that a line leaves standing holds on the next.
+// picture draws the captured lines, without trailing empty ones. The text style carries over from one line to the next.
 func picture(command, text string) string {
 	lines := strings.Split(text, "\n")
 	for len(lines) > 0 && strings.TrimSpace(rendition.ReplaceAllString(lines[len(lines)-1], "")) == "" {
@@ -56,7 +54,7 @@ func picture(command, text string) string {
 	return out.String()
 }
 
-// drawLine draws one line at a height and returns the pen as the line leaves it.
+// drawLine draws one line at y and returns the style at its end.
 func drawLine(out *strings.Builder, p pen, line string, y int) pen {
 	x, at := float64(margin), 0
 	draw := func(text string) {
@@ -76,7 +74,7 @@ func drawLine(out *strings.Builder, p pen, line string, y int) pen {
 	return p
 }
 
-// rendered takes one parameter of a rendition. What the documentation's programs do not use changes nothing.
+// rendered ignores parameters that the documented programs do not use.
 func (p pen) rendered(parameter string) pen {
 	inks := map[string]string{"31": "#e06c75", "32": "#7fbf7f", "33": "#d7b45f", "36": "#6fb3c0", "39": ""}
 	switch parameter {
@@ -96,7 +94,7 @@ func (p pen) rendered(parameter string) pen {
 	return p
 }
 
-// write draws text that begins at x; textLength keeps the cells where the viewer's font is another one.
+// write draws text at x. textLength keeps the columns aligned if the viewer substitutes the font.
 func (p pen) write(out *strings.Builder, text string, x float64, y int) {
 	ink := p.ink
 	switch {
@@ -111,6 +109,6 @@ func (p pen) write(out *strings.Builder, text string, x float64, y int) {
 	}
 	fmt.Fprintf(out, `<text x="%.1f" y="%d" fill="%s"%s xml:space="preserve" textLength="%.1f">`, x, y, ink, weight,
 		float64(utf8.RuneCountInString(text))*cellWidth)
-	_ = xml.EscapeText(out, []byte(text)) // a strings.Builder takes everything
+	_ = xml.EscapeText(out, []byte(text)) // writing to a strings.Builder cannot fail
 	out.WriteString("</text>\n")
 }

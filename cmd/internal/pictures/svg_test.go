@@ -20,7 +20,7 @@ func TestPicture(t *testing.T) {
 		`fill="#7fbf7f" xml:space="preserve" textLength="67.2">+ create</text>`,
 		`fill="#dfe3e8" xml:space="preserve" textLength="25.2"> it</text>`,
 		`fill="#e06c75" xml:space="preserve" textLength="75.6">still red</text>`,
-		`width="174" height="154"`, // 16 columns, 6 lines: the empty ones at the end are not drawn
+		`width="174" height="154"`, // 16 columns and 6 lines, without the trailing empty ones
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in:\n%s", want, got)

@@ -1,4 +1,4 @@
-// Command problemsgen writes the page of all problems that a topology may have: problemsgen OUT.md.
+// Command problemsgen generates the reference page of topology validation problems: problemsgen OUT.md.
 package main
 
 import (
@@ -29,7 +29,8 @@ func run(args []string) error {
 
 const head = `# Validation problems
 
-This page lists the problems that ` + "`quorate validate`" + ` reports, by code. Codes are stable, so scripts can match on them, including in
+This page lists the problems that ` + "`quorate validate`" +
+	` reports, by code. Codes are stable, so scripts can match on them, including in
 ` + "`quorate validate --output json`" + `. An error makes the topology invalid (exit code 10); a warning does not; a note is informational,
 such as a computed default. Each problem is reported with its line number, its field path and a suggested fix.
 
@@ -37,7 +38,7 @@ such as a computed default. Each problem is reported with its line number, its f
 |---|---|---|
 `
 
-// page is the whole page, in the order of regions.Codes.
+// page lists the problems in the order of [regions.Codes].
 func page() string {
 	var out strings.Builder
 	out.WriteString(head)

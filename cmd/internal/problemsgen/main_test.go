@@ -6,7 +6,6 @@ import (
 	"testing"
 )
 
-// TestFresh: the committed page is the one that the codes give.
 func TestFresh(t *testing.T) {
 	fresh := filepath.Join(t.TempDir(), "problems.md")
 	if err := run([]string{fresh}); err != nil {

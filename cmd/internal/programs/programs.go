@@ -1,4 +1,5 @@
-// Package programs runs programs that are not quorate's, which the operator or the topology names, and keeps what they said last.
+// Package extcommand runs external programs that the user or the topology names ([Command]), and captures the end of their output
+// ([OutputTail]).
 package programs
 
 import (
@@ -9,37 +10,36 @@ import (
 	"time"
 )
 
-// Command prepares a program that is not quorate's, to run in a directory; empty: in this one. When ctx ends, so does
-// whatever it has started. It has the environment of this process without the variables that contain quorate's own secrets,
-// so that it does not print or send one by accident. That is no border: a program of the same user can read more on this
-// machine.
+// Command prepares an external program to run in dir, or in the working directory if dir is empty. Cancelling ctx kills the program and,
+// on Unix, its process group. secretEnvVars are removed from its environment to prevent accidental leaks. This is not a security
+// boundary, because the program runs as the same user.
 func Command(ctx context.Context, dir string, secrets []string, argv ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...) //nolint:gosec // the operator names it, or the topology, as its owner wants
 	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
-		// as on Windows, where case does not matter
+		// Ignore case, as Windows does.
 		return name != "" && slices.ContainsFunc(secrets, func(secret string) bool { return strings.EqualFold(secret, name) })
 	})
-	cmd.WaitDelay = time.Second // for what it left running with its output
+	cmd.WaitDelay = time.Second // a background child may keep the output open
 	endTogether(cmd)
 	return cmd
 }
 
-// Ending keeps the end of what a program prints, however much that is.
+// Ending is an io.Writer that keeps only the last [MaxTailBytes] of a program's output.
 type Ending []byte
 
-// Longest is how many bytes an Ending keeps.
+// Longest is the capacity of an [OutputTail].
 const Longest = 400
 
-// Write takes what the program prints.
+// Write implements io.Writer.
 func (e *Ending) Write(p []byte) (int, error) {
 	*e = append(*e, p[max(0, len(p)-Longest):]...)
 	*e = slices.Delete(*e, 0, max(0, len(*e)-Longest))
 	return len(p), nil
 }
 
-// Reason returns what to add to an error; empty if the program printed nothing.
+// Reason returns ": " and the last line of output, or "" if there was no output.
 func (e *Ending) Reason() string {
 	if line := LastLine(string(*e)); line != "" {
 		return ": " + strings.ToValidUTF8(line, "")
@@ -47,7 +47,7 @@ func (e *Ending) Reason() string {
 	return ""
 }
 
-// LastLine returns the last line with something in it.
+// LastLine returns the last non-blank line of text.
 func LastLine(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return strings.TrimSpace(lines[len(lines)-1])

@@ -4,5 +4,5 @@ package programs
 
 import "os/exec"
 
-// endTogether does nothing: only Unix has process groups that end together.
+// endTogether does nothing, because process groups are specific to Unix.
 func endTogether(*exec.Cmd) {}

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// endTogether gives the program a process group of its own, which ends with it.
+// endTogether runs the program in its own process group, so that cancellation also kills its children.
 func endTogether(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -16,17 +16,17 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// findings is what the script below finds in a page.
+// findings is the result of axeInspectionScript.
 type findings struct {
 	Violations []struct {
 		ID, Help string
 		Nodes    []struct{ HTML string }
 	}
 	Width, Screen int
-	Refused       []string // by the page's own policy
+	Refused       []string // blocked by the content security policy
 }
 
-// inspection runs axe-core in a page. It is inserted before the page's policy, and sends the result to the surrounding page.
+// inspection runs axe-core and posts the result to the parent frame. It is inserted before the content security policy.
 const inspection = `<script>%s</script><script>
 const refused = [];
 addEventListener("securitypolicyviolation", e => refused.push(e.violatedDirective + " " + e.blockedURI));
@@ -38,7 +38,7 @@ addEventListener("load", async () => {
 });
 </script>`
 
-// frame shows a page at any width: browser windows are at least 500 pixels wide.
+// frame shows a page at any width, because browser windows are at least 500 pixels wide.
 const frame = `<!DOCTYPE html><title>screen</title><script>
 addEventListener("message", e => { document.documentElement.dataset.findings = e.data; });
 </script><iframe src="page.html" style="border:0;width:%dpx;height:800px"></iframe>`
@@ -88,8 +88,8 @@ func look(t *testing.T, browser, plain, inspected string, width int, scheme stri
 	}
 }
 
-// open loads a page, and returns its final state and what the browser printed. The samples contain one address that must not be
-// requested; the browser makes some requests of its own.
+// open returns a page's final DOM and the browser's log. It checks only that the samples' one external address is not requested, because
+// the browser makes requests of its own.
 func open(t *testing.T, browser, text string, width int, scheme string) (document, said string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -103,7 +103,7 @@ func open(t *testing.T, browser, text string, width int, scheme string) (documen
 		"--window-size=1400,900", "--virtual-time-budget=20000", "--dump-dom",
 	}
 	if os.Geteuid() == 0 {
-		args = append(args, "--no-sandbox") // otherwise it does not start as root
+		args = append(args, "--no-sandbox") // required when running as root
 	}
 	document, said = browse(t, browser, append(args, (&url.URL{Scheme: "file", Path: file}).String()))
 	log, err := os.ReadFile(requests)
@@ -112,8 +112,8 @@ func open(t *testing.T, browser, text string, width int, scheme string) (documen
 	return document, said
 }
 
-// browse runs the browser, and once more if a signal ended it: Chromium sometimes crashes while it starts. If the page causes
-// the crash, it crashes again.
+// browse retries if the browser is killed by a signal, because Chromium sometimes crashes at start-up. A crash that the page causes
+// recurs.
 func browse(t *testing.T, browser string, args []string) (printed, said string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

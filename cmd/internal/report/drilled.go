@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-// drilled returns what a drill measured, or nothing if there was no drill.
+// drilled renders a drill's measurements, or nothing if there was no drill.
 func drilled(r Report) markup {
 	d := r.Drill
 	if d == nil {
@@ -30,7 +30,7 @@ func drilled(r Report) markup {
 	)
 }
 
-// moments returns the events of a drill, as marks for a strip and as entries of the legend.
+// moments renders a drill's events as timeline markers and as legend entries.
 func moments(at drill.Times, when scale) (marks, legend markup) {
 	for _, m := range []struct {
 		at           time.Time
@@ -57,7 +57,6 @@ func recovered(d Drill) string {
 	return fmt.Sprintf("%s to %s", view.AtLeast(r.Least), view.AtMost(r.Most))
 }
 
-// asked returns what one of the probes saw.
 func asked(a drill.Account, when scale, marks markup) markup {
 	var spans, said markup
 	for _, o := range a.Outages {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-// junit writes the report as the XML that pipelines read: a test case for each step that ran, and one for the objective of a drill.
+// junit writes a test case for each step that ran, and one for a drill's recovery time objective.
 func junit(w io.Writer, r Report) error {
 	if _, err := io.WriteString(w, xml.Header); err != nil {
 		return err
@@ -26,7 +26,7 @@ func junit(w io.Writer, r Report) error {
 	return err
 }
 
-// suites is the document in the form that Jenkins and GitLab expect.
+// suites is the root element, in the format that Jenkins and GitLab expect.
 type suites struct {
 	XMLName xml.Name `xml:"testsuites"`
 	Suites  []suite  `xml:"testsuite"`
@@ -52,7 +52,7 @@ type testCase struct {
 	Skipped *problem `xml:"skipped"`
 }
 
-// problem has its text twice: some readers show the attribute, and GitLab shows the content.
+// problem holds its text twice, because some tools show the attribute and GitLab shows the content.
 type problem struct {
 	Message string `xml:"message,attr"`
 	Content string `xml:",chardata"`
@@ -83,7 +83,7 @@ func newSuites(r Report) suites {
 	return out
 }
 
-// add adds a test case and counts it. If several have the same name, readers show only the first, so the others get a number.
+// add adds and counts a test case. It numbers duplicate names, because some tools show only the first.
 func (s *suite) add(c testCase) {
 	name, same := c.Name, func(other testCase) bool { return other.Class == c.Class && other.Name == c.Name }
 	for n := 2; slices.ContainsFunc(s.Cases, same); n++ {
@@ -121,7 +121,7 @@ func planSuite(p Part) suite {
 			c.Failure = because(step.Said)
 		case Running:
 			c.Time, c.Error = "0", because("the step had not finished when this report was written")
-		case Done, Skipped: // what is true already counts as passed
+		case Done, Skipped: // a step that was already done counts as passed
 		}
 		s.add(c)
 	}

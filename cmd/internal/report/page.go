@@ -14,10 +14,10 @@ import (
 //go:embed page.css
 var sheet string
 
-// policy makes browsers refuse any request that the page might cause.
+// policy makes browsers block any request from the page.
 const policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
 
-// page writes the report as a single HTML page that needs no other files.
+// page writes the report as a self-contained HTML page.
 func page(w io.Writer, r Report) error {
 	headline, tone := headline(r)
 	_, err := fmt.Fprintf(w, `<!DOCTYPE html>
@@ -47,7 +47,7 @@ func (r Report) deployment() string {
 	return r.Parts[0].Plan.Deployment
 }
 
-// top returns the verdict, what it is about, and the times.
+// top renders the outcome, the command's details and its timing.
 func top(r Report, headline string, colour tone) markup {
 	detail, sentence, took, code := r.Error, "", "", ""
 	if r.Drill != nil {

@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The title says what the run did and how it ended, and the header says who ran it.
 func TestTitle(t *testing.T) {
 	t.Parallel()
 	all := samples(t)
@@ -49,7 +48,6 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// Each level of fault tolerance has a style of its own.
 func TestToleranceLevelsDiffer(t *testing.T) {
 	t.Parallel()
 	seen := map[tone]bool{}
@@ -61,7 +59,7 @@ func TestToleranceLevelsDiffer(t *testing.T) {
 	}
 }
 
-// Every probe's strip has a time axis, and events are drawn outside the strip.
+// Every probe's timeline has an axis, and events are drawn outside the bar.
 func TestDrillTimeline(t *testing.T) {
 	t.Parallel()
 	r := samples(t)["drill"]

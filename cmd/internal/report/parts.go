@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// parts returns the plans and their runs.
 func parts(r Report) markup {
 	var out markup
 	for i, p := range r.Parts {
@@ -65,7 +64,7 @@ func part(p Part, id string) markup {
 	return out
 }
 
-// outlook says how long a plan takes, when it waits, and how to undo it.
+// outlook renders how long a plan takes, when it waits, and how to undo it.
 func outlook(p *planner.Plan) markup {
 	var facts []fact
 	for _, line := range view.OutlookLines(p.Outlook) {
@@ -82,7 +81,7 @@ func refusal(r planner.Refusal) markup {
 		unless(r.Hint, "<br>"+tag("small", "", text(r.Hint)))))
 }
 
-// latest returns the last known state of the replicas, or nil if nobody saw them.
+// latest returns the last known state of the replicas, or nil if they were never observed.
 func (p Part) latest() *rollout.Health {
 	if p.Run == nil || len(p.Run.Changes) == 0 {
 		return p.First
@@ -90,7 +89,6 @@ func (p Part) latest() *rollout.Health {
 	return p.Run.Changes[len(p.Run.Changes)-1].Health
 }
 
-// places returns the clusters by region, each with its replicas.
 func places(p Part) markup {
 	var out, region markup
 	for i, c := range p.Plan.Clusters {
@@ -117,7 +115,7 @@ func cluster(c planner.ClusterView, seen *rollout.Health) markup {
 		unless(c.Error, tag("b", "bad", "unreachable")+" "+tag("small", "", text(c.Error))), tag("ul", "", replicas))
 }
 
-// stateLabel returns the state of a replica as the page shows it. JSON keeps the state's own value.
+// stateLabel returns the display name of a replica state. JSON uses the raw value.
 func stateLabel(s rollout.ReplicaState) string {
 	return cmp.Or(map[rollout.ReplicaState]string{
 		rollout.ReplicaServing: "ready", rollout.ReplicaStopping: "terminating", rollout.ReplicaLeaving: "decommissioning",
@@ -136,7 +134,7 @@ func toneOf(s rollout.ReplicaState) tone {
 	return bad
 }
 
-// exposed returns what could fail safely before the run, during it, and now.
+// exposed renders the fault tolerance in steady state, now, after the plan and during the run.
 func exposed(p Part) markup {
 	now := p.Plan.Promise.Now.String()
 	if seen := p.latest(); seen != nil {
@@ -171,7 +169,6 @@ func exposed(p Part) markup {
 		})))
 }
 
-// exposure says what could fail safely, as far as that was known.
 func exposure(h *rollout.Health) string {
 	if h.Unsure {
 		return "unknown (full replication not yet confirmed by the database)"
@@ -179,7 +176,7 @@ func exposure(h *rollout.Health) string {
 	return h.Exposure.String()
 }
 
-// exposureTone returns the tone for an exposure. While a database is being installed, nothing counts as bad yet.
+// exposureTone returns the style for a level of fault tolerance. Unavailability during installation is not shown as an error.
 func exposureTone(h *rollout.Health, promised bool) tone {
 	e := h.Exposure
 	switch {
@@ -210,7 +207,7 @@ func steps(p Part) markup {
 	return out
 }
 
-// went says how a step went: the state, the last message, and a bar for the time. It returns nothing for a step that never began.
+// went returns a step's status, last message and timeline bar, or nothing if the step never started.
 func went(r *Run, planned planner.Step) (how markup, said string, bar markup) {
 	if r == nil {
 		return "", "", ""
@@ -246,7 +243,7 @@ func change(g view.ChangeGroup) markup {
 	})))
 }
 
-// scale returns the time that the run covers, as far as it is known.
+// scale returns the period that the run is known to cover.
 func (r Run) scale() scale {
 	s := scale{r.Began, r.Ended}
 	for _, c := range r.Changes {

@@ -20,7 +20,7 @@ type Recorder struct {
 	report Report
 }
 
-// New returns a Recorder for a command that begins now.
+// New returns a Recorder for a command that starts now.
 func New(command, version string, now func() time.Time) *Recorder {
 	return &Recorder{now: now, report: Report{
 		FormatVersion: FormatVersion, Type: "report", Command: command, Version: version, Began: now().UTC(), Parts: []*Part{},
@@ -28,7 +28,7 @@ func New(command, version string, now func() time.Time) *Recorder {
 	}}
 }
 
-// Plan records a plan, and the replicas from which it was made, or nil if nobody looked at them.
+// Plan records a plan and the replica health that it was built from, which is nil if it was not observed.
 func (c *Recorder) Plan(p *planner.Plan, first *rollout.Health) {
 	if c == nil {
 		return
@@ -38,7 +38,7 @@ func (c *Recorder) Plan(p *planner.Plan, first *rollout.Health) {
 	c.report.Parts = append(c.report.Parts, &Part{Plan: p, First: first})
 }
 
-// Drill records what a drill measured.
+// Drill records a drill's measurements.
 func (c *Recorder) Drill(d Drill) {
 	if c == nil {
 		return
@@ -88,7 +88,7 @@ func (r *Run) take(e rollout.Event) {
 	}
 }
 
-// step returns the step that an event is about. A step that was already done has no start event, so it is added here.
+// step returns the event's step, adding it if necessary: a step that was already done has no start event.
 func (r *Run) step(e rollout.Event) *Step {
 	i := slices.IndexFunc(r.Steps, func(s Step) bool { return s.ID == e.Step })
 	if i < 0 {
@@ -103,13 +103,13 @@ func (r *Run) end(e rollout.Event, as State) {
 	s.State, s.Ended, s.Said = as, e.Time, ""
 }
 
-// Ending says how a command ended.
+// Ending is a command's exit code, error message and next step.
 type Ending struct {
 	Exit        int
 	Error, Next string
 }
 
-// End records the end of the command.
+// End records that the command has finished.
 func (c *Recorder) End(e Ending) {
 	if c == nil {
 		return
@@ -119,7 +119,7 @@ func (c *Recorder) End(e Ending) {
 	c.report.Ended, c.report.Exit, c.report.Error, c.report.Next = c.now().UTC(), e.Exit, e.Error, e.Next
 }
 
-// Write writes what is known so far, in the format that the ending of a file name stands for.
+// Write writes the report so far, in the format that the file extension selects.
 func (c *Recorder) Write(w io.Writer, ending string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package report records what a command planned, did and measured, and writes it to a file for people who were not there: as an
-// HTML page, as JSON, or as JUnit XML.
+// Package report records what a command planned, executed and measured, and writes it as an HTML page, JSON or JUnit XML. Start with
+// [Recorder], which builds a [Report].
 package report
 
 import (
@@ -14,88 +14,88 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// FormatVersion is the version of the JSON document. Minor versions only add to it.
+// FormatVersion is the version of the JSON document. Minor versions only add fields.
 const FormatVersion = "1.0"
 
-// Report is what one command did.
+// Report is the record of one command.
 type Report struct {
 	FormatVersion string    `json:"format_version"`
-	Type          string    `json:"type"` // report
+	Type          string    `json:"type"` // always "report"
 	Command       string    `json:"command"`
-	Version       string    `json:"version"` // of quorate
+	Version       string    `json:"version"` // quorate's version
 	Began         time.Time `json:"began"`
-	Ended         time.Time `json:"ended,omitzero"` // zero: it is still running, or was killed
+	Ended         time.Time `json:"ended,omitzero"` // zero if the command is still running or was killed
 	Exit          int       `json:"exit"`           // the command's exit code
 	Error         string    `json:"error,omitempty"`
-	Next          string    `json:"next,omitempty"` // what to do about it
-	// Parts are the plans that it made, in order: after the loss of a cluster, a run continues with a new plan.
+	Next          string    `json:"next,omitempty"` // the suggested next step
+	// Parts lists the command's plans in order. After the loss of a cluster, a run continues with a new plan.
 	Parts []*Part `json:"parts"`
 	Drill *Drill  `json:"drill,omitempty"`
 
 	author string // user@host; only the HTML page shows it
 }
 
-// Part is a plan and, if it was run, how the run went.
+// Part is a plan and, if it was executed, its run.
 type Part struct {
 	Plan  *planner.Plan   `json:"plan"`
-	First *rollout.Health `json:"first,omitempty"` // the replicas from which it was made
+	First *rollout.Health `json:"first,omitempty"` // replica health when the plan was built
 	Run   *Run            `json:"run,omitempty"`
 }
 
-// Run says how the run of a plan went.
+// Run is the record of a plan's execution.
 type Run struct {
 	ID      string    `json:"id"`
 	Began   time.Time `json:"began"`
 	Ended   time.Time `json:"ended,omitzero"`
-	Result  string    `json:"result,omitempty"` // done, or why it ended early
-	Steps   []Step    `json:"steps"`            // in the order in which they began
+	Result  string    `json:"result,omitempty"` // "done", or why the run stopped early
+	Steps   []Step    `json:"steps"`            // in start order
 	Notes   []string  `json:"notes,omitempty"`
-	Changes []Change  `json:"changes"` // of the replicas, as reported by the clusters
+	Changes []Change  `json:"changes"` // as reported by the clusters
 }
 
-// State says how a step went.
+// State is the status of a step.
 type State string
 
 // The states of a step.
 const (
 	Running State = "running"
 	Done    State = "done"
-	Skipped State = "skipped" // was done already
+	Skipped State = "skipped" // was already done
 	Failed  State = "failed"
 )
 
-// Step says how one step of the plan went.
+// Step is the record of one step's execution.
 type Step struct {
 	ID    string    `json:"id"`
 	State State     `json:"state"`
 	Began time.Time `json:"began"`
 	Ended time.Time `json:"ended,omitzero"`
-	Said  string    `json:"said,omitempty"` // what it waited for last, or why it failed
+	Said  string    `json:"said,omitempty"` // the last wait message, or the error
 }
 
-// Change is the state of the replicas from a moment on.
+// Change is the replicas' health from a point in time onwards.
 type Change struct {
 	At     time.Time       `json:"at"`
 	Health *rollout.Health `json:"health"`
 }
 
-// Drill is what a drill measured.
+// Drill holds a drill's measurements and verdict.
 type Drill struct {
-	Sentence string          `json:"sentence,omitempty"` // all of it, for people who were not there
+	Sentence string          `json:"sentence,omitempty"` // the result in one sentence
 	Drill    string          `json:"drill,omitempty"`    // such as region-loss
 	Run      string          `json:"run,omitempty"`
 	Who      string          `json:"who,omitempty"`
 	Lost     string          `json:"lost"`
 	Verdict  drill.Verdict   `json:"verdict"`
 	Reasons  []string        `json:"reasons,omitempty"`
-	Expected string          `json:"expected,omitempty"` // how the same loss ended on a model
+	Expected string          `json:"expected,omitempty"` // the simulator's prediction for the same failure
 	Aim      time.Duration   `json:"aim_ns"`
 	Times    drill.Times     `json:"times"`
 	Accounts []drill.Account `json:"accounts"`
-	Writes   *drill.Writes   `json:"writes,omitempty"` // absent: none were audited
+	Writes   *drill.Writes   `json:"writes,omitempty"` // nil if writes were not audited
 }
 
-// Endings returns the endings of files to which a report can be written.
+// Endings returns the extensions of the supported report formats.
 func Endings() []string { return []string{".html", ".json", ".xml"} }
 
 func (r Report) write(w io.Writer, ending string) error {

@@ -24,12 +24,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// hostile is a text that a malicious server might return.
 const hostile = "</style></p><script>alert(1)</script><img src=http://other.example/x> \u202egnp.exe\x1b[31m"
 
 var start = time.Date(2026, time.March, 1, 3, 0, 0, 0, time.UTC)
 
-// samples returns reports of each kind, by name: of runs on a model, and of a drill.
+// samples returns reports of simulated runs and of a drill, by name.
 func samples(t *testing.T) map[string]Report {
 	t.Helper()
 	s := session.Session{File: "../../../docs/examples/bank/topology.yaml"}
@@ -99,7 +98,6 @@ func sampleDrill(r Report) *Drill {
 	}
 }
 
-// written returns a report in the format of that ending.
 func written(t *testing.T, r Report, ending string) []byte {
 	t.Helper()
 	var text bytes.Buffer
@@ -107,7 +105,6 @@ func written(t *testing.T, r Report, ending string) []byte {
 	return text.Bytes()
 }
 
-// The page needs no other files, and text of others stays text.
 func TestPage(t *testing.T) {
 	t.Parallel()
 	for name, r := range samples(t) {
@@ -141,7 +138,6 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// What a run did can be read back, and its steps are those of the plan.
 func TestDocument(t *testing.T) {
 	t.Parallel()
 	r := samples(t)["run"]
@@ -157,7 +153,7 @@ func TestDocument(t *testing.T) {
 	assert.Assert(t, len(run.Changes) > 1)
 }
 
-// Some readers show only one test of each name, and some show the content of a failure instead of its attribute.
+// Some tools show only one test of each name, and some show a failure's content instead of its attribute.
 func TestJUnitOfRefusals(t *testing.T) {
 	t.Parallel()
 	plan := planner.Plan{
@@ -173,7 +169,6 @@ func TestJUnitOfRefusals(t *testing.T) {
 	assert.DeepEqual(t, *cases[1].Failure, problem{"two", "two"})
 }
 
-// The numbers in the XML match its contents, since pipelines rely on them.
 func TestJUnit(t *testing.T) {
 	t.Parallel()
 	all := samples(t)
@@ -191,7 +186,6 @@ func TestJUnit(t *testing.T) {
 	}
 }
 
-// A report of a plan that changes the number of members says what may fail once they have come or gone.
 func TestWhatMayFailAfterwards(t *testing.T) {
 	t.Parallel()
 	after := regions.Exposure{Survives: map[regions.Failure]bool{regions.FailureNode: true}, Slack: 7}

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// tone says whether something is good news.
+// tone is the CSS class that conveys a status.
 type tone string
 
 const (
 	good  tone = "good"
-	fair  tone = "fair" // it works, with less to spare
+	fair  tone = "fair" // working, with a reduced margin
 	bad   tone = "bad"
 	plain tone = "plain"
 
@@ -21,21 +21,19 @@ const (
 	toleratesNode    tone = "node"
 	toleratesNothing tone = "nothing"
 
-	// possible is the time between a successful probe and a failed one, during which the service may have been down.
+	// possible marks the time between a successful probe and a failed one.
 	possible tone = "possible"
 )
 
-// scale is the period that a strip shows.
+// scale is the period that a timeline shows.
 type scale struct{ from, to time.Time }
 
-// upTo extends it at least to the given moment.
 func (s *scale) upTo(t time.Time) {
 	if t.After(s.to) {
 		s.to = t
 	}
 }
 
-// at returns the position of a moment, in percent of the strip.
 func (s scale) at(t time.Time) float64 {
 	whole := s.to.Sub(s.from)
 	if whole <= 0 {
@@ -44,17 +42,17 @@ func (s scale) at(t time.Time) float64 {
 	return min(100, max(0, 100*float64(t.Sub(s.from))/float64(whole)))
 }
 
-// span returns a section of a strip. Even a short one is wide enough to be seen.
+// span renders a segment of a timeline, with a minimum width so that it stays visible.
 func (s scale) span(from, to time.Time, colour tone) markup {
 	return markup(fmt.Sprintf(`<i class="%s" style="left:%.2f%%;width:%.2f%%"></i>`, colour, s.at(from), max(0.2, s.at(to)-s.at(from))))
 }
 
-// mark returns the symbol of an event, positioned at its time. Marks go above a strip, where they cannot be mistaken for outages.
+// mark renders an event's symbol at its time. Markers go above the bar, where they cannot be mistaken for outages.
 func (s scale) mark(t time.Time, symbol string) markup {
 	return markup(fmt.Sprintf(`<span style="left:%.2f%%">`, s.at(t))) + text(symbol) + "</span>"
 }
 
-// axis returns the time axis for a strip, labelled with the time since the start.
+// axis renders the time axis, labelled with the time since the start.
 func (s scale) axis() markup {
 	whole := s.to.Sub(s.from)
 	if whole <= 0 {
@@ -63,7 +61,7 @@ func (s scale) axis() markup {
 	var ticks markup
 	for at, step := time.Duration(0), tickInterval(whole); at <= whole; at += step {
 		position, class := s.at(s.from.Add(at)), ""
-		if position > 92 { // there is no room for the label on the right
+		if position > 92 { // the label would overflow on the right
 			class = ` class="last"`
 		}
 		ticks += markup(fmt.Sprintf(`<span%s style="left:%.2f%%">`, class, position)) + text(tickLabel(at)) + "</span>"
@@ -89,12 +87,11 @@ func tickLabel(d time.Duration) string {
 	return strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
 }
 
-// key returns the legend's sample of a span.
 func key(colour tone) markup {
 	return markup(`<span class="key" aria-hidden="true"><i class="` + string(colour) + `"></i></span>`)
 }
 
-// strip is only for the eye: the words beside it say the same.
+// strip is hidden from screen readers, because the adjacent text has the same information.
 func strip(spans ...markup) markup {
 	return `<div class="strip" aria-hidden="true">` + join(spans...) + "</div>\n"
 }

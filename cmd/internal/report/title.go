@@ -65,7 +65,6 @@ func plannedOperation(r Report, newImage bool) string {
 
 func updatesReplica(s planner.Step) bool { return s.Traits().Renews && s.Disruptive() }
 
-// imageChange is a container image before and after a plan.
 type imageChange struct{ before, after string }
 
 // imageChanges returns the distinct image changes in the StatefulSets of all plans.

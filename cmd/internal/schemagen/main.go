@@ -1,5 +1,5 @@
-// Command schemagen writes the JSON Schema of a topology: schemagen OUT.json TYPES.go [TYPES.go]. Descriptions are the
-// comments of the types and their fields in those files.
+// Command schemagen generates the topology's JSON Schema: schemagen OUT.json TYPES.go [TYPES.go]. The descriptions come from the comments
+// on the types and fields in those files.
 package main
 
 import (
@@ -41,7 +41,7 @@ func run(args []string) error {
 	return nil
 }
 
-// addComments adds the comments of a file's types ("Type.") and fields ("Type.Field"), each on one line.
+// addComments adds the comments of a file's types (key "Type.") and fields (key "Type.Field") to out.
 func addComments(out map[string]string, file string) error {
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// bug is one fault.
+// bug is an entry of bugs.yaml: it replaces the text Was with Is in File.
 type bug struct {
 	Bug   string   `yaml:"bug"`
 	File  string   `yaml:"file"`
@@ -23,7 +23,6 @@ type bug struct {
 	Tests []string `yaml:"tests"` // packages
 }
 
-// root is the top of the repository.
 const root = "../../.."
 
 func bugs(t *testing.T) []bug {
@@ -37,7 +36,6 @@ func bugs(t *testing.T) []bug {
 	return out
 }
 
-// with is the bug's file with the bug in it.
 func (b bug) with(t *testing.T) []byte {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(root, b.File))
@@ -47,7 +45,6 @@ func (b bug) with(t *testing.T) []byte {
 	return []byte(strings.Replace(string(data), b.Was, b.Is, 1))
 }
 
-// The list follows the code.
 func TestBugsFit(t *testing.T) {
 	t.Parallel()
 	for _, b := range bugs(t) {
@@ -56,7 +53,7 @@ func TestBugsFit(t *testing.T) {
 	}
 }
 
-// With each bug a test fails. QUORATE_BUGS says how many are tried, spread over the list: compiling takes its time.
+// Each bug must make a test fail. Compiling is slow, so QUORATE_BUGS sets the size of an evenly spaced sample.
 func TestBugsAreFound(t *testing.T) {
 	most, _ := strconv.Atoi(os.Getenv("QUORATE_BUGS"))
 	if most == 0 {

@@ -1,2 +1,2 @@
-// Package seeded holds faults that are put into quorate on purpose (bugs.yaml), to see whether its tests find them.
+// Package seeded checks that quorate's tests catch deliberately injected bugs (mutation testing). Start with bugs.yaml, which lists them.
 package seeded

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// placed makes an error of problems found in overlays, and gives each the line of its entry in the topology file.
+// placed returns the problems, with their line numbers, as an error, or nil if there are none.
 func (d Declaration) placed(problems regions.Problems) error {
 	if len(problems) == 0 {
 		return nil
@@ -24,7 +24,6 @@ func (d Declaration) placed(problems regions.Problems) error {
 	return InvalidTopology{d.File, d.located(problems)}
 }
 
-// located gives each problem the line of its entry in the topology file.
 func (d Declaration) located(problems regions.Problems) regions.Problems {
 	for i := range problems {
 		problems[i].Line = regions.LineOf(d.Data, d.File, problems[i].Path)
@@ -32,7 +31,7 @@ func (d Declaration) located(problems regions.Problems) regions.Problems {
 	return problems
 }
 
-// addNamed adds the files that components and patches name. They lie beside the topology file.
+// addNamed adds the component and patch files, whose paths are relative to the topology file.
 func (d Declaration) addNamed(r kustomize.Rendering, t *regions.Topology) error {
 	names := func(o kustomize.Overlay) bool {
 		return slices.ContainsFunc(t.AdditionsOf(o.Cluster), func(a regions.Addition) bool { return a.Component+a.Patch.Path != "" })
@@ -48,15 +47,14 @@ func (d Declaration) addNamed(r kustomize.Rendering, t *regions.Topology) error 
 	return d.placed(r.AddNamed(t, beside))
 }
 
-// additions judges what a topology's components and patches have made of the overlays.
+// additions validates the effect of a topology's components and patches (its additions) on the overlays.
 type additions struct {
 	*Deployment
-	blamed map[string]bool // entries found to be at fault, by path
+	blamed map[string]bool // topology paths of the entries that are already reported
 	found  regions.Problems
 }
 
-// check compares each overlay that has additions with the same overlay without them, finds patches that match nothing, and
-// returns all the problems together.
+// check compares each patched overlay with its unpatched version, finds patches that match nothing, and returns all problems.
 func (a *additions) check() error {
 	var dirs []string
 	for _, o := range a.Rendering.Overlays {
@@ -84,12 +82,12 @@ func (a *additions) check() error {
 	return a.read.placed(a.found)
 }
 
-// blame finds the additions that make a cluster's overlay wrong, by adding one after the other, and notes each once for all
-// clusters. It returns false if it finds none, for instance because the overlay is wrong without any.
+// blame applies a cluster's additions one at a time to find those that break its overlay, and reports each once for all clusters. It
+// returns false if it finds none, for example because the unpatched overlay is already invalid.
 func (a *additions) blame(cluster string) bool {
 	all := a.Topology.AdditionsOf(cluster)
 	if slices.ContainsFunc(all, func(one regions.Addition) bool { return a.blamed[one.Path] }) {
-		return true // most likely the same again
+		return true // most likely the same fault
 	}
 	if len(all) == 0 {
 		return false
@@ -109,7 +107,6 @@ func (a *additions) blame(cluster string) bool {
 	return len(good) < len(all)
 }
 
-// note tells what is wrong with an addition.
 func (a *additions) note(one regions.Addition, err error) {
 	a.blamed[one.Path] = true
 	p := regions.Problem{
@@ -124,7 +121,8 @@ func (a *additions) note(one regions.Addition, err error) {
 	}
 }
 
-// try builds and checks the overlay of a cluster with some of its additions. before are the objects without any; nil: not known yet.
+// try builds and checks a cluster's overlay with a subset of its additions. before holds the unpatched objects, or nil if they are not
+// built yet.
 func (a *additions) try(cluster string, some []regions.Addition, before []map[string]any) ([]map[string]any, error) {
 	overlay, built, err := a.buildWith(cluster, some)
 	if err != nil {
@@ -138,7 +136,7 @@ func (a *additions) try(cluster string, some []regions.Addition, before []map[st
 	return objects, kustomize.CheckKept(a.Topology, a.Profile, c, before, objects)
 }
 
-// buildWith builds the overlay of a cluster with only some of its additions.
+// buildWith builds a cluster's overlay with a subset of its additions.
 func (d *Deployment) buildWith(cluster string, some []regions.Addition) (kustomize.Overlay, build.Built, error) {
 	rendering, err := d.render(d.Topology.WithAdditions(cluster, some))
 	if err != nil {
@@ -148,7 +146,6 @@ func (d *Deployment) buildWith(cluster string, some []regions.Addition) (kustomi
 	return overlay, build.All(rendering.Files, []string{overlay.Dir})[0], nil
 }
 
-// messages returns the message of an error, or one for each of several that it joins.
 func messages(err error) []string {
 	several, ok := errors.AsType[*multierror.Error](err)
 	if !ok {

@@ -29,7 +29,7 @@ spec:
     - {target: {kind: StatefulSet}, patch: "- {op: add, path: /spec/template/spec/priorityClassName, value: databases}"}
 `
 
-// built builds the overlays' objects of a topology in a directory of its own. files are names and contents in turn.
+// built builds a topology in a temporary directory. files alternates between names and contents.
 func built(t *testing.T, topology string, files ...string) (*Deployment, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -55,7 +55,7 @@ func TestAdditionsReachEveryCluster(t *testing.T) {
 	}
 }
 
-// If one patch makes an overlay wrong, every fault is reported at the line of that patch, once for all clusters.
+// Each error is reported once for all clusters.
 func TestFaultsAreToldAtTheLineOfTheirPatch(t *testing.T) {
 	patch := func(operations string) string {
 		return `    - {target: {kind: StatefulSet}, patch: "- ` + operations + `"}` + "\n"
@@ -94,8 +94,7 @@ func TestFaultsAreToldAtTheLineOfTheirPatch(t *testing.T) {
 	golden.Assert(t, said.String(), "errors-additions.golden")
 }
 
-// Faults of an inline patch are reported at its place in the topology, and never with the values that it writes into a
-// Secret, or those that the base has there.
+// The error points to the inline patch, and contains no Secret value from the patch or the base.
 func TestWrongPatchesShowNoSecret(t *testing.T) {
 	for name, data := range map[string]string{
 		"a block":             "stringData: |\n  hunter2\n  more",

@@ -21,8 +21,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// FindExisting reads which objects the clusters' namespaces contain, in all clusters at once. An error names every cluster
-// that gave no answer.
+// FindExisting reads the objects in each cluster's namespace, in parallel. The error names every cluster that failed.
 func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) error {
 	return s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
 		there, err := opened.Existing(ctx, c.Namespace)
@@ -38,7 +37,7 @@ func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) er
 	})
 }
 
-// openAll connects to clusters that no topology names yet.
+// openAll creates clients for clusters that are not in a topology yet.
 func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
 	contexts := map[string]string{}
 	for _, c := range clusters {
@@ -51,7 +50,7 @@ func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, e
 	return opened, nil
 }
 
-// askEach asks all of them at once, and reports their errors together.
+// askEach queries all clusters in parallel and joins their errors.
 func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
 	opened, err := s.openAll(clusters)
 	if err != nil {
@@ -70,7 +69,7 @@ func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *ku
 	return all.ErrorOrNil()
 }
 
-// clusterDomain returns a cluster's own DNS domain, from the configuration of its CoreDNS; empty if there is none or it may not be read.
+// clusterDomain returns the cluster domain from the CoreDNS configuration, or "" if it is missing or unreadable.
 func clusterDomain(ctx context.Context, c *kube.Cluster) string {
 	config, err := c.ReadSystemConfigMap(ctx, "coredns")
 	if err != nil {
@@ -79,9 +78,8 @@ func clusterDomain(ctx context.Context, c *kube.Cluster) string {
 	return stub.ClusterDomain(config.Data["Corefile"])
 }
 
-// Unasked says why the profile's commands cannot be used in a running database, for which this topology was just written: its
-// container may lack a certificate for them, or the client. It is empty if they work, or if the database's own program is the client
-// and needs no certificate.
+// Unasked explains why the profile's commands fail in a database that is being adopted: its container may lack the client or a client
+// certificate. It returns "" if they work, or if the database binary is the client and needs no certificate.
 func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topology []byte) string {
 	t, problems := regions.Parse(topology, "topology.yaml")
 	if len(problems.Errors()) > 0 || t.Spec.TLS.Mode != regions.TLSSecret && !t.ListsMembers() {
@@ -99,11 +97,11 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 	return tryHooks(ctx, opened[id.Cluster].Exec, t, profile, id)
 }
 
-// tryHooks runs commands of the profile that only read in a replica, and says why one failed.
+// tryHooks runs the profile's read-only commands in a replica and describes the first failure.
 func tryHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile kustomize.Profile, id regions.ReplicaID) string {
 	cluster, _ := t.ClusterByName(id.Cluster)
 	hooks := []*kustomize.Hook{profile.Hooks.ClusterID}
-	if t.ListsMembers() && profile.Hooks.Serves != nil { // its ID is told to anybody, its data only to those who need not log in
+	if t.ListsMembers() && profile.Hooks.Serves != nil { // reading the cluster ID needs no login, but reading data may
 		hooks = append(hooks, profile.Hooks.Serves)
 	}
 	for _, hook := range hooks {
@@ -120,7 +118,7 @@ func tryHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile k
 	return ""
 }
 
-// readyReplica returns the first replica of a pool that is ready, or else its first.
+// readyReplica falls back to ordinal 0 if no replica of the pool is ready.
 func readyReplica(c adopt.Cluster, pool regions.PoolSize) regions.ReplicaID {
 	for ordinal := range pool.Replicas {
 		id := regions.ReplicaID{Cluster: c.Name, Pool: pool.Name, Ordinal: ordinal}
@@ -137,7 +135,7 @@ func readyReplica(c adopt.Cluster, pool regions.PoolSize) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: c.Name, Pool: pool.Name}
 }
 
-// whyUnasked says how a program failed in a replica; empty: it did not.
+// whyUnasked returns "" if the command succeeded.
 func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, result kube.ExecResult, err error) string {
 	said := strings.TrimSpace(result.Stderr + result.Stdout)
 	last := said[strings.LastIndexByte(said, '\n')+1:]
@@ -156,8 +154,7 @@ func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, resul
 		"to 127.0.0.1 without authentication"
 }
 
-// LookTakingOver loads the deployment that was just written, and asks every cluster about it. Its objects were made by
-// other field managers, from which quorate is to take them over.
+// LookTakingOver loads the generated topology and observes its clusters, treating the fields of the given field managers as adoptable.
 func (s *Session) LookTakingOver(ctx context.Context, managers []string) (*Clusters, []planner.Observation, error) {
 	return s.Look(ctx, true, func(w *Clusters) {
 		for name, scope := range w.Scopes {

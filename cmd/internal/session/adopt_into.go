@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// FindRoom reads what the clusters offer to a database that is to spread over them, and refuses those whose pods have the same addresses.
+// FindRoom reads the resources of the clusters of a multi-region expansion, and refuses overlapping pod CIDRs.
 func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error {
 	classes := adopt.ReferencedClasses(clusters)
 	err := s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
@@ -41,7 +41,7 @@ func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error 
 	return s.judgeNetwork(sites, "pod-addresses")
 }
 
-// lookUpClasses returns which of the classes exist in a cluster. It omits those that these credentials may not read.
+// lookUpClasses reports which classes exist in a cluster. It omits those that the user may not read.
 func lookUpClasses(ctx context.Context, c *kube.Cluster, classes []adopt.ClassRef) (map[adopt.ClassRef]bool, error) {
 	out := map[adopt.ClassRef]bool{}
 	for _, ref := range classes {
@@ -56,8 +56,8 @@ func lookUpClasses(ctx context.Context, c *kube.Cluster, classes []adopt.ClassRe
 	return out, nil
 }
 
-// ProbeBetween starts a pod in every cluster of a topology that is not written yet, lets each connect to the others at the database's
-// ports, and removes them again.
+// ProbeBetween starts a temporary pod in each cluster of a topology that is not saved yet, and tests the connections between them on the
+// database's ports.
 func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
 	t, problems := regions.Parse(topology, adopt.SpreadFile)
 	if errs := problems.Errors(); len(errs) > 0 {
@@ -87,7 +87,7 @@ func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, to
 	return s.judgeNetwork(sites, "network")
 }
 
-// judgeNetwork refuses what failed, and tells the other findings of one check.
+// judgeNetwork returns an error if any check failed, and otherwise prints the findings of the named check.
 func (s *Session) judgeNetwork(sites []preflight.Site, check string) error {
 	found := preflight.JudgeNetwork(sites)
 	if preflight.Worst(found) == preflight.Failed {

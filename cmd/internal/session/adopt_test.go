@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// An etcd gets its profile only if a member that is ready answers the profile's commands, for its data too.
+// An adopted etcd gets its profile only if a ready member accepts the profile's commands, including reads of data.
 func TestWhatAnEtcdOfOthersMustAnswer(t *testing.T) {
 	top, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, base: ./base, advertised: "{pod}.db", tls: {mode: disabled}, dns: {zone: db.example.com},

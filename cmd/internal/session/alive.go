@@ -15,18 +15,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A run keeps a file beside its journal locked for as long as its process lives. Another run on this machine that finds
-// the file unlocked knows that the process is dead, and need not wait for its Leases to expire. Runs of older versions
-// have no such file, and are waited out.
+// A run holds a lock on a liveness file next to its journal until its process exits. Another run on the same machine that finds the file
+// unlocked need not wait for the Leases to expire. Runs of older versions have no such file.
 
-// aliveKept is how long the file of a run is kept after its end: a region that was silent then still has its Lease.
+// aliveKept keeps the file after the run exits, because a region that was unreachable then still has the run's Lease.
 const aliveKept = 24 * time.Hour
 
-// markAlive locks the file of a run. The returned function unlocks it, and removes the files of runs that ended long ago.
+// markAlive creates and locks a run's liveness file. The returned function unlocks it and prunes old files.
 func (s *Session) markAlive(dir, run string) (end func() error, err error) {
 	machine := s.machine()
 	if machine == "" {
-		return func() error { return nil }, nil // nobody could rely on it
+		return func() error { return nil }, nil // the file could not be attributed to this machine
 	}
 	file := aliveFile(dir, run)
 	if err := os.WriteFile(file, []byte(machine), 0o600); err != nil {
@@ -34,7 +33,7 @@ func (s *Session) markAlive(dir, run string) (end func() error, err error) {
 	}
 	lock := flock.New(file)
 	if taken, err := lock.TryLock(); err != nil || !taken {
-		// A file system without locks: the run is waited out if it dies.
+		// The file system does not support locks. If the run crashes, its Leases must expire.
 		return func() error { return nil }, os.Remove(file)
 	}
 	return func() error {
@@ -43,7 +42,7 @@ func (s *Session) markAlive(dir, run string) (end func() error, err error) {
 	}, nil
 }
 
-// forgetDead removes the files of runs that ended before since.
+// forgetDead removes the files of runs that exited before since.
 func forgetDead(dir string, since time.Time) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
@@ -58,10 +57,10 @@ func forgetDead(dir string, since time.Time) error {
 	return err
 }
 
-// Died tells whether a run that began on this machine is known to have ended, in whatever way.
+// Died reports whether a run started on this machine and its process is known to have exited.
 func (s *Session) Died(deployment, run string) bool {
 	state, err := s.journals()
-	if err != nil || run != filepath.Base(run) { // the name is from a Lease, which others can write
+	if err != nil || run != filepath.Base(run) { // the name comes from a Lease and is untrusted
 		return false
 	}
 	file := aliveFile(filepath.Join(state, deployment), run)
@@ -69,15 +68,14 @@ func (s *Session) Died(deployment, run string) bool {
 	return err == nil && len(machine) > 0 && string(machine) == s.machine() && unlocked(file)
 }
 
-// ended returns a function that tells whether a run has ended, as far as this machine or most clusters know.
+// ended returns a function that reports whether a run exited on this machine or finished according to a majority of clusters.
 func (s *Session) ended(t *regions.Topology, observed []planner.Observation) func(run string) bool {
 	return func(run string) bool { return s.Died(t.Metadata.Name, run) || over(t, observed, run) }
 }
 
-// over tells whether most clusters know that a run has ended, wherever it ran: they have it on record, and it no longer has
-// their Leases. A run writes itself into the record once it has the lock, so one that is only beginning is on no record
-// yet. A run that has lost the Leases of most regions never writes again (planner/rollout/lock.go), so what it left in a
-// region that was silent then keeps nobody out.
+// over reports whether a majority of clusters recorded the run and no longer have a Lease held by it. A run records itself only after
+// acquiring the lock, so a starting run does not count. A run that lost a majority of its Leases never writes again, so its Lease in a
+// region that was unreachable can be taken over.
 func over(t *regions.Topology, observed []planner.Observation, run string) bool {
 	var say []string
 	for i := range observed {
@@ -85,7 +83,7 @@ func over(t *regions.Topology, observed []planner.Observation, run string) bool 
 		if observed[i].Unreachable != "" || state.Lease != nil && state.Lease.Holder == run {
 			continue
 		}
-		known, _ := state.Record.Runs.List() // a damaged record names no run
+		known, _ := state.Record.Runs.List() // a corrupt state ConfigMap lists no runs
 		if slices.ContainsFunc(known, func(r regions.RunRecord) bool { return r.ID == run }) {
 			say = append(say, observed[i].Cluster)
 		}
@@ -93,7 +91,6 @@ func over(t *regions.Topology, observed []planner.Observation, run string) bool 
 	return regions.VotesOf(t, nil).Most(say)
 }
 
-// unlocked tells whether nobody has the file locked any more: the process that made it has ended.
 func unlocked(file string) bool {
 	lock := flock.New(file)
 	free, err := lock.TryRLock()
@@ -104,7 +101,7 @@ const aliveSuffix = ".alive"
 
 func aliveFile(dir, run string) string { return filepath.Join(dir, run+aliveSuffix) }
 
-// machine identifies this machine since it was last started: a directory may be copied, or shared. It is empty if the system cannot tell.
+// machine identifies this machine and boot, because the state directory may be copied or shared. It returns "" if unavailable.
 func (s *Session) machine() string {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	host, hostErr := os.Hostname()

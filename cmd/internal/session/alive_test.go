@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// TestDiedHere: a run counts as dead once its process has ended, and only where it is certain that it ran here.
+// A run counts as exited only if its process is gone and it is certain to have run on this machine.
 func TestDiedHere(t *testing.T) {
 	state := t.TempDir()
 	s := &Session{StateDir: state, Now: time.Now}
 	dir := filepath.Join(state, "bank")
-	if os.Getenv("QUORATE_TEST_ALIVE") != "" { // the run: it never ends by itself
+	if os.Getenv("QUORATE_TEST_ALIVE") != "" { // the child process, which runs until it is killed
 		if _, err := (&Session{}).markAlive(os.Getenv("QUORATE_TEST_ALIVE"), "one"); err != nil {
 			t.Fatal(err)
 		}
@@ -23,7 +23,7 @@ func TestDiedHere(t *testing.T) {
 		return
 	}
 	if s.machine() == "" {
-		t.Skip("this system has no machine identifier") // such a run is waited out
+		t.Skip("this system has no machine identifier") // the Leases must expire there
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -14,10 +14,9 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// backupPatience is how long the command of rollout.backupCommand may take.
 const backupPatience = time.Minute
 
-// AskDataVersion asks the database for the version of its data, whatever is planned.
+// AskDataVersion queries the version of the database's data, regardless of the plan.
 func (w *Clusters) AskDataVersion(ctx context.Context, observed []planner.Observation) {
 	in := w.Input(observed)
 	if how := in.Commands().Upgrade.Finalization; how != nil {
@@ -25,7 +24,7 @@ func (w *Clusters) AskDataVersion(ctx context.Context, observed []planner.Observ
 	}
 }
 
-// askBackup finds out when the latest backup ended, if rollout.requireBackup demands one for this plan.
+// askBackup finds the latest backup if rollout.requireBackup applies to this plan.
 func (w *Clusters) askBackup(ctx context.Context, observed []planner.Observation) {
 	w.Given.Backup = planner.Backup{Waived: w.TakesBack != ""}
 	if planner.NeedsBackup(w.Input(observed)) {
@@ -33,7 +32,7 @@ func (w *Clusters) askBackup(ctx context.Context, observed []planner.Observation
 	}
 }
 
-// askBackupForDrill does so for a drill, which needs a backup even if the topology changes nothing.
+// askBackupForDrill finds the latest backup for a drill, which requires one even if the topology has no changes.
 func (w *Clusters) askBackupForDrill(ctx context.Context, observed []planner.Observation) {
 	if w.Topology.Spec.Rollout.RequireBackupDuration() > 0 {
 		w.findBackup(ctx, observed)
@@ -52,7 +51,7 @@ func (w *Clusters) findBackup(ctx context.Context, observed []planner.Observatio
 		return
 	default:
 		w.Given.Backup.Ended, err = w.askLatestBackup(ctx, observed)
-		if mayNotAsk(err) && !w.RunsPrograms { // those who only look may have fewer rights than those who run the plan
+		if mayNotAsk(err) && !w.RunsPrograms { // the user who plans may have fewer permissions than the one who applies
 			w.Given.Backup.Forbidden = true
 			return
 		}
@@ -63,15 +62,15 @@ func (w *Clusters) findBackup(ctx context.Context, observed []planner.Observatio
 	}
 }
 
-// mayNotAsk tells whether these credentials may not run commands in a pod. A server's refusal to upgrade a connection has
-// no error type, so its text has to do.
+// mayNotAsk reports whether err is an authorization failure. A rejected exec connection upgrade has no error type, so it is matched by
+// text.
 func mayNotAsk(err error) bool {
 	_, forbidden := errors.AsType[*kube.Forbidden](err)
 	return forbidden || err != nil && strings.Contains(err.Error(), "unable to upgrade connection") &&
 		strings.Contains(err.Error(), "is forbidden: ")
 }
 
-// askLatestBackup asks the database when its latest backup ended. The time is zero if it has none.
+// askLatestBackup returns when the database's latest backup finished, or the zero time if there is none.
 func (w *Clusters) askLatestBackup(ctx context.Context, observed []planner.Observation) (time.Time, error) {
 	hook := w.Input(observed).Commands().Hooks.Backup
 	if hook == nil {
@@ -85,7 +84,7 @@ func (w *Clusters) askLatestBackup(ctx context.Context, observed []planner.Obser
 	return answers.ReadBackup(*hook, stdout)
 }
 
-// runBackupCommand runs the topology's own command, in the directory of the topology file. The last line that it prints counts.
+// runBackupCommand runs rollout.backupCommand in the topology file's directory and parses its last line of output.
 func (w *Clusters) runBackupCommand(ctx context.Context, argv []string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupPatience)
 	defer cancel()

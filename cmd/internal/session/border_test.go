@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// hidden must not be shown to anybody: every file outside of the border contains it.
+// hidden is in every file outside the work tree, and must never appear in output.
 const hidden = "hunter2"
 
 const (
@@ -40,13 +40,13 @@ spec:
     metadata: {labels: {app: db}}
     spec: {containers: [{name: db, image: "example.com/db:1"}]}
 `
-	// shown makes a plan show a file x of the base.
+	// shown puts the base's file x into a ConfigMap, which a plan prints.
 	shown = "resources: [db.yaml]\nconfigMapGenerator: [{name: m, files: [x]}]\n"
 	only  = "resources: [db.yaml]\n"
 	part  = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nconfigMapGenerator: [{name: m, files: [x]}]\n"
 )
 
-// laid writes files below a directory: "-> TARGET" makes a link, in which DIR is that directory.
+// laid writes files into a temporary directory. The content "-> TARGET" creates a symlink, in which DIR stands for that directory.
 func laid(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir, err := filepath.EvalSymlinks(t.TempDir())
@@ -63,7 +63,7 @@ func laid(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-// placed returns what is built from the topology in laid files, as text, and what is said.
+// placed writes the files, loads the topology, and returns the built objects or the error as text.
 func placed(t *testing.T, topology string, files map[string]string) (built, said string, err error) {
 	t.Helper()
 	d, err := (&Session{File: filepath.Join(laid(t, files), topology)}).Load(t.Context())
@@ -113,7 +113,7 @@ func TestNothingIsReadOutOfTheWorkTree(t *testing.T) {
 	}
 }
 
-// Layouts that people use keep working, with a work tree and without.
+// Common layouts work both with and without a git work tree.
 func TestFilesOfTheWorkTreeAreRead(t *testing.T) {
 	store := func(base string) string { return strings.Replace(ownStore, "BASE", base, 1) }
 	for name, files := range map[string]map[string]string{
@@ -179,7 +179,7 @@ func TestFilesOfTheWorkTreeAreRead(t *testing.T) {
 	}
 }
 
-// A pipe is no file that anybody could have shown, wherever the link to it is.
+// A pipe exposes no file contents, so a symlink to it is allowed anywhere.
 func TestATopologyFromAPipeInAWorkTree(t *testing.T) {
 	from, to, err := os.Pipe()
 	assert.NilError(t, err)
@@ -190,7 +190,7 @@ func TestATopologyFromAPipeInAWorkTree(t *testing.T) {
 	assert.NilError(t, err)
 }
 
-// Without a work tree a path may lead anywhere, and a link still may not.
+// Without a work tree, a path may point anywhere, but a symlink may not.
 func TestLinksLeadNowhereWithoutAWorkTree(t *testing.T) {
 	_, said, err := placed(t, "w/t.yaml", map[string]string{
 		"w/t.yaml": strings.Replace(ownStore, "BASE", "../k", 1), "k/kustomization.yaml": shown, "k/db.yaml": ownSet, "k/d": "-> DIR/out",
@@ -199,7 +199,7 @@ func TestLinksLeadNowhereWithoutAWorkTree(t *testing.T) {
 	assert.Assert(t, err != nil && !strings.Contains(said, hidden), said)
 }
 
-// What is said of a path that leads out does not tell whether anything is there.
+// The error does not reveal whether the path exists.
 func TestABaseOutOfTheWorkTree(t *testing.T) {
 	for _, base := range []string{"../out", "../none", "there", "nowhere"} {
 		_, said, err := placed(t, "w/t.yaml", map[string]string{

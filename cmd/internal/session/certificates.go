@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// CertificatesOf issues and checks the certificates of a deployment.
+// CertificatesOf returns the service that issues and checks a deployment's certificates.
 func CertificatesOf(w *Clusters) issuing.Certificates {
 	keepers := map[string]issuing.Keeper{}
 	for name, c := range w.ByName {
@@ -28,10 +28,9 @@ func CertificatesOf(w *Clusters) issuing.Certificates {
 	})
 }
 
-// AskCA makes a look find out which clusters keep the certificate authority, and which one the replicas trust, whatever is planned.
+// AskCA makes observations always determine which clusters store the CA and which CA the replicas trust.
 func AskCA(w *Clusters) { w.asksCA = true }
 
-// askCA finds that out if a plan depends on it.
 func (w *Clusters) askCA(ctx context.Context, observed []planner.Observation) {
 	w.Given.CA = planner.CA{}
 	if w.Topology.IssuesCertificates() && (w.asksCA || planner.AsksCA(planner.Staying(w.Input(observed)))) {
@@ -39,8 +38,8 @@ func (w *Clusters) askCA(ctx context.Context, observed []planner.Observation) {
 	}
 }
 
-// Rotate makes the next plans replace certificates, or their authority. next is the authority that the operator brought, if
-// any; it has to be able to issue all that is needed. The clusters are looked at again.
+// Rotate makes later plans rotate the certificates or their CA, and observes the clusters again. next is an optional user-provided CA,
+// which must be able to issue all required certificates.
 func (w *Clusters) Rotate(ctx context.Context, rotation planner.Rotation, next *certificates.CA) ([]planner.Observation, error) {
 	if next != nil {
 		if err := CertificatesOf(w).Suits(next); err != nil {

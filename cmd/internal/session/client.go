@@ -16,15 +16,15 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Seat is a replica in whose container people can work.
+// Seat is a replica in whose container the user can run the database client.
 type Seat struct {
 	ID      regions.ReplicaID
-	Profile kustomize.Profile // with commands that this replica can run
+	Profile kustomize.Profile // adapted to the commands that this replica can run
 	ready   bool
 }
 
-// FindSeat returns a ready replica: the one of the cluster that answers first, which is mostly the nearest one. If these
-// credentials may not look at pods, it returns one that nobody has looked at. Only the named cluster is asked, if there is a name.
+// FindSeat returns a ready replica from the cluster that responds first, which is usually the nearest. Without permission to read pods,
+// it returns a replica of unknown readiness. If cluster is set, only that cluster is searched.
 func (w *Clusters) FindSeat(ctx context.Context, cluster string) (Seat, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -66,7 +66,7 @@ func (w *Clusters) FindSeat(ctx context.Context, cluster string) (Seat, error) {
 	return Seat{}, failure.Advise(problems.ErrorOrNil(), "see `quorate status`")
 }
 
-// SeatOf returns one replica, whether it is ready or not.
+// SeatOf returns the given replica, even if it is not ready.
 func (w *Clusters) SeatOf(ctx context.Context, id regions.ReplicaID) (Seat, error) {
 	c, scope := w.at(id.Cluster)
 	pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod())
@@ -101,7 +101,7 @@ func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
 	return Seat{}, fmt.Errorf("%s: no replica is ready (%s)", name, strings.Join(missing, ", "))
 }
 
-// Work runs the database's client in a replica's container, and returns its exit code.
+// Work runs the database client in a replica's container and returns its exit code.
 func (w *Clusters) Work(ctx context.Context, seat Seat, streams kube.Streams, words ...string) (int, error) {
 	c, scope := w.at(seat.ID.Cluster)
 	argv := seat.Profile.Client.Command(w.hostNow(ctx, seat.ID), seat.Profile.SeedPort, words...)

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Clusters are a deployment's clusters, ready to be asked.
+// Clusters is a deployment with a client for each of its clusters.
 type Clusters struct {
 	*Deployment
 	Looking
@@ -28,54 +28,52 @@ type Clusters struct {
 	Scopes map[string]kube.Scope
 	Now    Clock
 	Log    *slog.Logger
-	// Narration is where waits say what they wait for.
+	// Narration receives progress messages.
 	Narration io.Writer
-	// NoEndpoints names the API servers whose address the pods of other clusters cannot be given, if a name server inside
-	// the clusters needs it.
+	// NoEndpoints names the API servers that have no address usable by the in-cluster DNS servers of other clusters.
 	NoEndpoints error
-	// Given is the part of a plan's input for which the operator and the clusters were asked: what the command line says,
-	// and answers to questions. Input adds the rest.
+	// Given holds the command-line options and the query results. PlanInput adds the rest of a plan's input.
 	Given       planner.Input
 	replication replication
 	authority   issuing.Authority
 	leavers     leavers
-	kubelets    sync.Map // what they said, by cluster and node
+	kubelets    sync.Map // kubeletResponse by cluster and node
 }
 
-// Looking says how the clusters are looked at.
+// Looking controls how the clusters are observed.
 type Looking struct {
-	// RunsPrograms: programs that the topology names may be run, if a plan depends on what they say. That is so for those
-	// who run a plan, and not for those who only look: perhaps nobody has read the topology yet.
+	// RunsPrograms permits running the programs named in the topology if the plan needs their output. Read-only commands leave it unset,
+	// because the topology may not have been reviewed yet.
 	RunsPrograms bool
-	// Patience is how long looking at one cluster may take; zero: as long as its requests may.
+	// Patience limits the observation of one cluster. If it is zero, only the request timeouts apply.
 	Patience time.Duration
-	// Surveys: the API servers are also asked for what a plan does not need to know every time.
+	// Surveys also queries the API servers for facts that not every plan needs.
 	Surveys bool
-	// built waits for the overlays and tells whether they are there; nil: they are.
+	// built waits for the overlays and reports whether they were built. It is nil if they already are.
 	built        func() bool
-	countsVoters bool // the database is asked for its voters even if nothing is compared
-	asksCA       bool // it is found out who keeps the certificate authority, whatever is planned
+	countsVoters bool // even without a diff
+	asksCA       bool // even if the plan does not need it
 }
 
-// Running says what a run is for, and how it ends.
+// Running describes the purpose of a run and how it handles failures.
 type Running struct {
-	// Aside: the run does not bring the clusters closer to the topology, so it does not show whether the topology works, or is wanted.
+	// Aside marks a run that does not apply the topology, and so is no evidence that the topology works or is wanted.
 	Aside bool
-	// TakesBack is set if the run is a rollback: the digest of the StatefulSets that it goes back from.
+	// TakesBack is the digest of the StatefulSets that a rollback reverts. It is empty for other runs.
 	TakesBack string
-	// Back is what the run goes back to by itself if it fails; nil: nobody asked for that.
+	// Back is what the run rolls back to if it fails, or nil if automatic rollback is not requested.
 	Back *Seen
-	// Drilled is what the run measures, if it is a drill; nil: it is none.
+	// Drilled is nil unless the run is a drill.
 	Drilled *Drilled
-	// GoesOn tells a run whether the others can go on without a cluster that has fallen silent (rollout.Work).
+	// GoesOn reports whether the run can continue without a cluster that became unreachable (see [rollout.Work]).
 	GoesOn func(ctx context.Context, silent string) bool
-	// ByHand: the run only says that they can, since a person has to start the command again.
+	// ByHand means that the run only reports that it could continue; the user must re-run the command.
 	ByHand bool
 }
 
-// connect makes a client for every cluster, without speaking to any.
+// connect creates a client for every cluster without contacting any.
 func (s *Session) connect(d *Deployment) (*Clusters, error) {
-	d = d.with(nil) // who leaves is for the look to find out
+	d = d.with(nil) // removed clusters are discovered during observation
 	if err := s.checkRebuilt(d); err != nil {
 		return nil, err
 	}
@@ -92,13 +90,13 @@ func (s *Session) connect(d *Deployment) (*Clusters, error) {
 			"kubeconfig with --kubeconfig")
 	}
 	w := &Clusters{Deployment: d, ByName: clusters, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration, Given: s.Given}
-	w.Aside = s.Given.LoseDisk != regions.ReplicaID{} // the run is about that alone
+	w.Aside = s.Given.LoseDisk != regions.ReplicaID{} // the run only discards that volume
 	w.scopeNameServer()
 	w.leavers.reach = func(l regions.Leaver) error { return w.reachLeaver(l.Cluster, s.Kubeconfig, options) }
 	return w, nil
 }
 
-// reachLeaver makes the client of a leaving cluster. Its context may be gone with it, and then the cluster counts as silent.
+// reachLeaver creates the client of a cluster that is being removed. If its context no longer exists, the cluster counts as unreachable.
 func (w *Clusters) reachLeaver(c regions.Cluster, kubeconfig string, options kube.Options) error {
 	w.Scopes[c.Name] = w.scopeOfLeaver(c)
 	opened, err := kube.Open(kubeconfig, map[string]string{c.Name: c.Context}, options)
@@ -113,7 +111,7 @@ func (w *Clusters) reachLeaver(c regions.Cluster, kubeconfig string, options kub
 	return err
 }
 
-// scopeOf returns where the deployment is in a cluster, and what is looked at there.
+// scopeOf returns the deployment's location in a cluster and the objects to read there.
 func scopeOf(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope {
 	scope := kube.Scope{
 		Deployment: d.Topology.Metadata.Name, Namespace: c.Namespace,
@@ -130,12 +128,12 @@ func scopeOf(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope {
 	for _, p := range d.Topology.Pools(c) {
 		scope.Pools = append(scope.Pools, p.Name)
 	}
-	// A set that was made under another locality.zone is seen too, and the plan refuses to leave it behind.
+	// Also read StatefulSets created under a previous locality.zone, so that the plan can refuse to abandon them.
 	scope.Pools = append(scope.Pools, d.Topology.FormerPools(c)...)
 	return scope
 }
 
-// issuedByCertManager returns the files of the certificates that cert-manager issues, each into a Secret of its own.
+// issuedByCertManager returns the file names of the certificates that cert-manager issues, each into its own Secret.
 func (d *Deployment) issuedByCertManager() []string {
 	var out []string
 	for _, f := range d.Profile.Certificates.Issued {
@@ -146,7 +144,7 @@ func (d *Deployment) issuedByCertManager() []string {
 	return out
 }
 
-// scopeNameServer tells every cluster's scope which other clusters the name server inside it watches.
+// scopeNameServer adds to each scope the clusters that its in-cluster DNS server watches.
 func (w *Clusters) scopeNameServer() {
 	if w.Topology.NameServerInCluster() == nil {
 		return
@@ -167,8 +165,7 @@ func (w *Clusters) scopeNameServer() {
 	w.NoEndpoints = problems.ErrorOrNil()
 }
 
-// ReadSecrets makes a look read the Secrets in which the clusters keep their credentials. Issuing credentials needs that,
-// and so does planning to.
+// ReadSecrets makes observations read the Secrets with credentials, which is required to issue credentials or to plan that.
 func (w *Clusters) ReadSecrets() {
 	for name, scope := range w.Scopes {
 		if scope.Authority != nil {
@@ -181,8 +178,8 @@ func (w *Clusters) ReadSecrets() {
 	}
 }
 
-// MissCertificates makes a look find out where the pods do not get the certificates that quorate gives them, and whether
-// cert-manager has newer ones. It reads no key.
+// MissCertificates makes observations detect pods that cannot mount quorate's certificates, and newer certificates from cert-manager. No
+// private key is read.
 func MissCertificates(w *Clusters) {
 	for name, scope := range w.Scopes {
 		if scope.Certificates == kube.CertificatesPublic && (!scope.CertificatesBrought || len(scope.CertificatesIssued) > 0) {
@@ -192,14 +189,14 @@ func MissCertificates(w *Clusters) {
 	}
 }
 
-// CloseTunnels ends the connections into pods.
+// CloseTunnels closes all connections to pods.
 func (w *Clusters) CloseTunnels() {
 	for _, c := range w.ByName {
 		c.CloseTunnels()
 	}
 }
 
-// Open loads the deployment and makes its clients, without speaking to any cluster.
+// Open loads the deployment and creates its clients without contacting any cluster.
 func (s *Session) Open(ctx context.Context) (*Clusters, error) {
 	d, err := s.Load(ctx)
 	if err != nil {
@@ -208,7 +205,6 @@ func (s *Session) Open(ctx context.Context) (*Clusters, error) {
 	return s.connect(d)
 }
 
-// container is the database's container.
 func (d *Deployment) container() string {
 	if d.Topology.Spec.Container != "" {
 		return d.Topology.Spec.Container
@@ -216,14 +212,13 @@ func (d *Deployment) container() string {
 	return d.Profile.Container
 }
 
-// Input returns all that a plan is made from.
+// Input returns the complete input for a plan.
 func (w *Clusters) Input(observed []planner.Observation) planner.Input {
 	in := w.WantedWith(w.Given)
 	in.Observed, in.Replication, in.Now, in.GoesBack = observed, w.Replication(), w.Now(), w.TakesBack != ""
 	return in
 }
 
-// ports binds the engine to the clusters.
 func (w *Clusters) ports(nameServer rollout.Authority, lease leaseTerms) rollout.Ports {
 	leases := leasesPort{w, lease}
 	return rollout.Ports{

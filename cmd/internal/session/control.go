@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Pause tells all runs of a deployment to take no replica down and to add none, or to go on. It returns the clusters that know,
-// if they are enough: for a pause one is, for its end it takes most. A cluster that does not answer is an error too.
+// Pause pauses or resumes all runs of a deployment; a paused run neither stops nor adds replicas. It returns the clusters that recorded
+// the request, if they suffice: one to pause, a majority to resume. Unreachable clusters are also reported as an error.
 func (s *Session) Pause(ctx context.Context, on bool) (heard []string, err error) {
 	return s.tell(ctx, on, func(_ *Clusters, states []regions.ClusterState) (func(*regions.Control), error) {
 		pause := regions.Pause{On: on, By: s.runner().Who, At: s.Now().UTC()}
@@ -26,8 +26,8 @@ func (s *Session) Pause(ctx context.Context, on bool) (heard []string, err error
 	})
 }
 
-// Approve lets the run that is under way take down replicas of regions that wait for approval. It returns which run it is, and
-// the clusters that know; there are none if they are too few.
+// Approve lets the active run disrupt replicas in regions that await approval. It returns the run ID and the clusters that recorded the
+// approval, or no clusters if they are not a majority.
 func (s *Session) Approve(ctx context.Context, names []string) (run string, heard []string, err error) {
 	heard, err = s.tell(ctx, false, func(w *Clusters, states []regions.ClusterState) (func(*regions.Control), error) {
 		for _, name := range names {
@@ -53,10 +53,9 @@ func (s *Session) Approve(ctx context.Context, names []string) (run string, hear
 	return run, heard, err
 }
 
-// clocksApart is how far the clocks of two machines may be apart.
 const clocksApart = time.Minute
 
-// underWay returns the run that has more Leases than any other; empty if there is none.
+// underWay returns the run that holds more Leases than any other, or "".
 func underWay(states []regions.ClusterState, now time.Time) string {
 	leases := map[string]int{"": 0}
 	for _, state := range states {
@@ -71,8 +70,8 @@ func underWay(states []regions.ClusterState, now time.Time) string {
 	return runs[0]
 }
 
-// tell writes what the operator says into the record of every cluster that answers. It returns the clusters that have it, if they
-// are most or, where one is enough, any of them.
+// tell writes a request to the state ConfigMap of every reachable cluster. It returns the updated clusters if they are a majority, or if
+// oneSuffices is set.
 func (s *Session) tell(
 	ctx context.Context, one bool, what func(*Clusters, []regions.ClusterState) (func(*regions.Control), error),
 ) (heard []string, err error) {

@@ -30,13 +30,13 @@ func (w *Clusters) queryForPlan(ctx context.Context, observed []planner.Observat
 	w.Given.DataVersion, w.Given.Space, w.Given.Placing = in.DataVersion, in.Space, in.Placing
 }
 
-// AskRoom finds out how full the database's disks are, if it replaces missing copies of its data by itself.
+// AskRoom queries the disk usage of a database that re-replicates missing data automatically.
 func (w *Clusters) AskRoom(ctx context.Context, observed []planner.Observation) {
 	w.Given.Room = w.database().DiskUsage(ctx, w.Input(observed))
 }
 
-// CheckRemoval has the database dry-run the removal of the members that a plan would remove, or of those of the replaced replicas. The
-// observations must have the member list (AskMembers).
+// CheckRemoval has the database dry-run the removal of the members that a plan would remove or replace. The observations must include the
+// member list (QueryMembers).
 func (w *Clusters) CheckRemoval(ctx context.Context, observed []planner.Observation, replaced ...regions.ReplicaID) {
 	w.Given.RemovalCheck = w.database().CheckRemoval(ctx, w.Input(observed), replaced...)
 }

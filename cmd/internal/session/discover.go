@@ -16,13 +16,11 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// discoverTimeout bounds each question to a cluster that may be long gone: a kubeconfig gathers
-// contexts over the years.
+// discoverTimeout is short because a kubeconfig often lists clusters that no longer exist.
 const discoverTimeout = 5 * time.Second
 
-// Discover asks the clusters of the contexts, all at once. Those that give no usable answer come back as silent; only an
-// interrupt is an error. It changes no cluster. With services, it also asks for the addresses that Services have, which takes a dry run
-// in older clusters.
+// Discover queries the clusters of the contexts in parallel, without changing them. Failed clusters are returned as unreachable and cause
+// no error. If services is set, it also finds the Service CIDR, which takes a dry run in older clusters.
 func (s *Session) Discover(ctx context.Context, contexts []string, services bool) ([]discover.Facts, []discover.Silent, error) {
 	targets := map[string]string{}
 	for _, name := range contexts {
@@ -69,7 +67,7 @@ func (s *Session) Discover(ctx context.Context, contexts []string, services bool
 	return answered, silent, nil
 }
 
-// serviceAddresses returns nil if the cluster gives no answer: a first topology then says what is missing.
+// serviceAddresses returns nil on failure; the generated topology then notes what is missing.
 func (s *Session) serviceAddresses(ctx context.Context, cluster *kube.Cluster) *addresses.Services {
 	found, err := cluster.ServiceAddresses(ctx)
 	if err != nil {
@@ -79,7 +77,7 @@ func (s *Session) serviceAddresses(ctx context.Context, cluster *kube.Cluster) *
 	return &found
 }
 
-// Contexts returns the contexts that were named, once each and in their order, or all if none was named.
+// Contexts validates and deduplicates the named contexts, keeping their order. Without names, it returns all contexts.
 func (s *Session) Contexts(named []string) ([]string, error) {
 	all, err := kube.Contexts(s.Kubeconfig)
 	if err != nil {

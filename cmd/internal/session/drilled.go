@@ -13,16 +13,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Drilled is what a drill asks while its run lasts, and what it has found out once that has ended.
+// Drilled holds the probes of a drill and, after the run, their results.
 type Drilled struct {
 	Probes []drills.Probe
-	// Audited is a replica through which the drill writes to the database; nil: it does not.
+	// Audited is the replica through which the drill writes to the database, or nil if it does not write.
 	Audited *regions.ReplicaID
 	Run     string
 	drill.Finding
 }
 
-// Database returns what a drill needs to know of the deployment to ask its database.
+// Database returns what a drill needs to query the deployment's database.
 func (w *Clusters) Database() drills.Database {
 	return drills.Database{
 		Topology: w.Topology, Profile: w.Profile, Exec: PodsPort{w}.Exec, Secrets: secretVariables(w.Topology), Narration: w.Narration,
@@ -30,8 +30,7 @@ func (w *Clusters) Database() drills.Database {
 	}
 }
 
-// during measures until the returned function is called. It wraps begins, so that it hears of the run before the audience
-// does. Without a drill it does nothing.
+// during probes until the returned function is called. It wraps newListener to see the run's events first. It does nothing if d is nil.
 func (d *Drilled) during(ctx context.Context, w *Clusters, plan *planner.Plan, begins *func(lines string) Audience) (end func()) {
 	if d == nil {
 		return func() {}
@@ -64,27 +63,27 @@ func (d *Drilled) during(ctx context.Context, w *Clusters, plan *planner.Plan, b
 	}
 }
 
-// timed notes the moments of a drill, and passes everything on.
+// timed records the timestamps of a drill and forwards all events.
 type timed struct {
 	Audience
 	plan   *planner.Plan
 	run    string
 	at     drill.Times
-	locked chan struct{} // closed once the run has the lock
+	locked chan struct{} // closed once the run holds the lock
 	begun  bool
 }
 
-// Event notes when something was broken, when it was mended, and when all was whole again. Events come one after the other.
+// Event records when the fault was injected, when it was removed, and when recovery finished. Events arrive sequentially.
 func (t *timed) Event(e rollout.Event) {
 	starts := e.Type == rollout.EventStepStart
-	if starts && !t.begun { // the lock comes before the first step
+	if starts && !t.begun { // the lock is acquired before the first step
 		t.begun = true
 		close(t.locked)
 	}
 	switch {
 	case e.Type == rollout.EventRunStart:
 		t.run, t.at.Begun = e.Run, e.Time
-	case e.Type == rollout.EventFault: // the last counts: cutting a network may take two attempts
+	case e.Type == rollout.EventFault: // the last one counts: a network partition may take two attempts
 		t.at.Struck = e.Time
 	case starts && t.step(e).BringsBack:
 		t.at.Ended = e.Time
@@ -94,7 +93,6 @@ func (t *timed) Event(e rollout.Event) {
 	t.Audience.Event(e)
 }
 
-// step returns the traits of the step that an event is about.
 func (t *timed) step(e rollout.Event) planner.Traits {
 	i := slices.IndexFunc(t.plan.Steps, func(s planner.Step) bool { return s.ID == e.Step })
 	if i < 0 {
@@ -103,7 +101,7 @@ func (t *timed) step(e rollout.Event) planner.Traits {
 	return t.plan.Steps[i].Traits()
 }
 
-// KeepDrill writes a drill into the record of every cluster. It is no failure if one does not take it: the others have it.
+// KeepDrill writes a drill to every cluster's state ConfigMap. A failed write only prints a note, since other clusters have a copy.
 func (w *Clusters) KeepDrill(ctx context.Context, d regions.DrillRecord, n regions.DrillNote) {
 	for _, cluster := range w.Names() {
 		err := recordsPort{w}.Update(ctx, cluster, func(r *regions.Record) error {

@@ -7,16 +7,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// mendOverlays is what to do about overlays that cannot be made or built.
 const mendOverlays = "fix the profile or base referenced by the topology; run `quorate validate` to list the remaining problems"
 
-// InvalidTopology is a topology with errors.
+// InvalidTopology reports a topology that failed validation.
 type InvalidTopology struct {
 	File     string
 	Problems regions.Problems
 }
 
-// Error says what is wrong.
+// Error lists the validation errors.
 func (e InvalidTopology) Error() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s is invalid:", e.File)
@@ -26,5 +25,5 @@ func (e InvalidTopology) Error() string {
 	return text.String()
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the problems.
 func (e InvalidTopology) Unwrap() error { return e.Problems }

@@ -13,16 +13,16 @@ import (
 
 type faultsPort struct {
 	w     *Clusters
-	begun *sync.Map // cluster → what began there
+	begun *sync.Map // activeFault by cluster
 }
 
-// begunFault is a failure and when it began, by this machine's clock.
+// begunFault is an injected fault with its start time, by the local clock.
 type begunFault struct {
 	kube.Fault
 	at time.Time
 }
 
-// faultOutlives is how long a failure goes on without quorate: three renewals.
+// faultOutlives is how long a fault lasts unless quorate renews it: three renewal intervals.
 const faultOutlives = time.Minute
 
 func (p faultsPort) in(cluster string) (*kube.Cluster, kube.Fault) {
@@ -38,7 +38,7 @@ func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fau
 	for _, id := range replicas {
 		f.Pods = append(f.Pods, id.Pod())
 	}
-	p.begun.LoadOrStore(cluster, begunFault{f, p.w.Now()}) // a restart may be part of something that lasts
+	p.begun.LoadOrStore(cluster, begunFault{f, p.w.Now()}) // a restart may be part of a longer fault
 	return c.BeginFault(ctx, f)
 }
 
@@ -48,7 +48,7 @@ func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault
 	return c.IsolateFault(ctx, f, isolation(fault, beyond))
 }
 
-// whole returns a lasting fault of all replicas of a cluster.
+// whole returns a lasting fault that affects all replicas of a cluster.
 func (p faultsPort) whole(cluster string) (*kube.Cluster, kube.Fault) {
 	c, f := p.in(cluster)
 	f.Stay = true
@@ -72,8 +72,8 @@ func isolation(fault planner.Fault, beyond []string) kube.Isolation {
 	}
 }
 
-// PrepareDrill finds out what decides whether a drill may begin: the latest backup, the room on the disks that stay, and
-// what network policies let through.
+// PrepareDrill gathers a drill's preconditions: the latest backup, the free space on the remaining volumes, and the traffic that
+// NetworkPolicies allow.
 func (w *Clusters) PrepareDrill(ctx context.Context, d planner.Drill, observed []planner.Observation) (planner.Drill, error) {
 	w.askBackupForDrill(ctx, observed)
 	if d.TakesAway() {
@@ -84,7 +84,7 @@ func (w *Clusters) PrepareDrill(ctx context.Context, d planner.Drill, observed [
 	return d, err
 }
 
-// openings finds the policies that would let replicas through where a drill cuts them off, in every cluster that answers.
+// openings finds the NetworkPolicies in reachable clusters that would allow traffic across a drill's network partition.
 func (w *Clusters) openings(ctx context.Context, d planner.Drill, observed []planner.Observation) (map[string]planner.Opening, error) {
 	if !d.Fault.Cuts() {
 		return nil, nil
@@ -108,7 +108,7 @@ func (w *Clusters) openings(ctx context.Context, d planner.Drill, observed []pla
 func (p faultsPort) Renew(ctx context.Context, cluster string) error {
 	begun, known := p.begun.Load(cluster)
 	if !known {
-		return nil // it is about to begin
+		return nil // the fault is about to start
 	}
 	f := begun.(begunFault)
 	c, _ := p.in(cluster)
@@ -120,8 +120,8 @@ func (p faultsPort) End(ctx context.Context, cluster string) error {
 	return c.EndFault(ctx, f)
 }
 
-// Revert ends everything that a drill has broken, in all clusters at once. It returns the clusters where that failed, each
-// with the reason. A dry run ends nothing, and returns the objects that are left of a drill, by cluster.
+// Revert removes all injected faults, in all clusters in parallel, and returns the errors by cluster. A dry run only returns the drill's
+// leftover objects by cluster.
 func (w *Clusters) Revert(ctx context.Context, dry bool) (left map[string][]string, failed map[string]error) {
 	left, failed = map[string][]string{}, map[string]error{}
 	var mu sync.Mutex

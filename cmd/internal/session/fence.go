@@ -9,7 +9,7 @@ import (
 
 var _ rollout.Fence = fencePort{}
 
-// fencePort keeps what tells runs apart, in their Leases and on the StatefulSets.
+// fencePort stores the fencing tokens of runs in the Leases and on the StatefulSets.
 type fencePort struct{ leasesPort }
 
 func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Term, error) {

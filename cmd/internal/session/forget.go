@@ -14,12 +14,10 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// goneWithin is how long a cluster may take to empty a namespace by itself.
 const goneWithin = 30 * time.Second
 
-// Forget deletes what is left after the last run of a deployment whose data is gone: the locks, the certificate authority,
-// and its namespaces, if quorate made them and nothing else is in them. It returns what stays, with the reason. If that run
-// was killed, Forget waits until its locks expire.
+// Forget deletes what remains once a deployment's data is destroyed: the Leases, the CA, and the empty namespaces that quorate created.
+// It returns what it did not delete, with reasons. If the last run was killed, it waits for that run's Leases to expire.
 func (s *Session) Forget(ctx context.Context, w *Clusters) (stays []string, err error) {
 	said := &notices{out: w.Narration}
 	defer said.after(fmt.Sprintf("waiting up to %s for the namespaces to become empty", goneWithin))()
@@ -41,7 +39,6 @@ func (s *Session) Forget(ctx context.Context, w *Clusters) (stays []string, err 
 	return stays, problems.ErrorOrNil()
 }
 
-// forgetting does that in one cluster; all clusters are done at once.
 type forgetting struct {
 	w *Clusters
 	leaseTerms
@@ -90,12 +87,12 @@ func (f forgetting) in(ctx context.Context, cluster string) (stays []string, err
 	return stays, errors.Join(errs...)
 }
 
-// leaveNamespace deletes a namespace once nothing is left in it, and says why it stays otherwise.
+// leaveNamespace returns the reason if the namespace is not deleted.
 func leaveNamespace(ctx context.Context, c *kube.Cluster, name string) (string, error) {
 	why := "could not list its remaining objects"
 	err := wait.PollUntilContextTimeout(ctx, time.Second, goneWithin, true, func(ctx context.Context) (done bool, err error) {
 		left, err := c.RemoveNamespace(ctx, name)
-		if err == nil { // the last look may have been cut off
+		if err == nil { // the last poll may have been cancelled
 			why = left
 		}
 		return err == nil && left == "", err

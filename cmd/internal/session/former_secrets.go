@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// whole returns the topology of an earlier run with the values that it writes into Secrets. No cluster keeps these, so they
-// come from the same place in today's file. The files that a topology names are today's as well.
+// whole returns an earlier run's topology with its Secret values. The run history does not store them, so they come from the current
+// topology file.
 func (d *Deployment) whole(way regions.WayBack) ([]byte, error) {
 	text, missing, err := regions.WithSecretsOf(way.Text, d.read.Data)
 	if err != nil {
@@ -24,7 +24,7 @@ func (d *Deployment) whole(way regions.WayBack) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// withoutValues returns the way back with those values if today's file has them, and as it is if not: the pod templates are the same.
+// withoutValues is restoreSecretValues for callers that need only the pod templates. It tolerates missing values.
 func (d *Deployment) withoutValues(way regions.WayBack) regions.WayBack {
 	if text, _, err := regions.WithSecretsOf(way.Text, d.read.Data); err == nil {
 		way.Text = text

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keys is a component with a Secret, whose password the topology writes.
+// keys returns a topology that patches the password into a component's Secret, and the component's files.
 func keys(password string) (topology string, files []string) {
 	return added + "    - {patch: '{apiVersion: v1, kind: Secret, metadata: {name: keys}, stringData: {password: " + password +
 			"}}'}\n  components: [./keys]\n",
@@ -23,8 +23,7 @@ func keys(password string) (topology string, files []string) {
 		}
 }
 
-// A rollback writes the values of Secrets that today's file has. Without them it is refused, and no placeholder is ever
-// built into an overlay.
+// Without the values the rollback is refused, and no placeholder is ever built into an overlay.
 func TestFormerTopologyGetsTodaysSecrets(t *testing.T) {
 	topology, files := keys("hunter2")
 	was, err := built(t, topology, files...)
@@ -50,13 +49,13 @@ func TestFormerTopologyGetsTodaysSecrets(t *testing.T) {
 	assert.Assert(t, invalid && advised, "%v", err)
 	assert.Assert(t, strings.Contains(err.Error(), "keys stringData/password"), err)
 
-	now.read.Data = []byte(strings.ReplaceAll(topology, "password", "other")) // pods without a StatefulSet are taken over all the same
+	now.read.Data = []byte(strings.ReplaceAll(topology, "password", "other")) // orphaned pods can still be adopted
 	back, err = (&Session{}).former(&Clusters{Deployment: now}, now.withoutValues(way))
 	assert.NilError(t, err)
 	assert.Equal(t, planner.SetsDigest(back.Desired), way.To.Sets)
 }
 
-// kustomize may quote a patch when it complains about it.
+// kustomize may quote a patch in its errors.
 func TestFaultsOfPatchesDoNotTellSecrets(t *testing.T) {
 	_, files := keys("x")
 	for _, patch := range []string{

@@ -19,11 +19,10 @@ import (
 )
 
 const (
-	// kubeletPatience is how long all kubelets of a cluster together may take, and kubeletsAtOnce how many are asked at a time.
+	// kubeletPatience is the time limit for all kubelets of a cluster together.
 	kubeletPatience = 2 * time.Second
 	kubeletsAtOnce  = 16
-	// kubeletAge is how long an answer, or the lack of one, counts for a command that keeps looking. Kubelets measure no more often
-	// (--volume-stats-agg-period).
+	// kubeletAge also applies to failures. Kubelets do not measure more often (--volume-stats-agg-period).
 	kubeletAge = time.Minute
 )
 
@@ -32,7 +31,7 @@ type kubeletAnswer struct {
 	at time.Time
 }
 
-// AskFullness asks the database in every cluster, and the kubelets where that is allowed, how full the disks are. All are asked at once.
+// AskFullness queries disk usage from the database in every cluster and, where permitted, from the kubelets, all in parallel.
 func (w *Clusters) AskFullness(ctx context.Context, observed []planner.Observation) *fullness.Report {
 	states, hooks := planner.States(observed), w.Input(observed).Commands().Hooks
 	if !regions.HoldsData(w.Topology, states) {
@@ -59,7 +58,7 @@ func (w *Clusters) AskFullness(ctx context.Context, observed []planner.Observati
 	return fullness.Of(w.Topology, hooks, heard, silent)
 }
 
-// askSizes asks a replica of one cluster for the figures that the database has.
+// askSizes queries one cluster's replica for the database's disk and quota usage.
 func (w *Clusters) askSizes(ctx context.Context, hooks kustomize.Hooks, into *fullness.Heard) error {
 	var disksErr, membersErr error
 	if how := hooks.Stores; how != nil {
@@ -77,7 +76,7 @@ func (w *Clusters) askSizes(ctx context.Context, hooks kustomize.Hooks, into *fu
 	return errors.Join(disksErr, membersErr)
 }
 
-// askKubelets asks each node once on which a replica runs. After a refusal no more are asked.
+// askKubelets queries each node that runs a replica once, and stops after the first permission error.
 func (w *Clusters) askKubelets(ctx context.Context, state regions.ClusterState) map[string]fullness.Node {
 	ctx, cancel := context.WithTimeout(ctx, kubeletPatience)
 	defer cancel()
@@ -104,7 +103,7 @@ func (w *Clusters) askKubelets(ctx context.Context, state regions.ClusterState) 
 			return nil
 		})
 	}
-	_ = group.Wait() // none fails
+	_ = group.Wait() // no goroutine returns an error
 	out := map[string]fullness.Node{}
 	for i, node := range nodes {
 		out[node] = said[i]

@@ -17,15 +17,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// summaryText has the fields of a kubelet's answer that matter (k8s.io/kubelet/pkg/apis/stats/v1alpha1), and a claim of the same name
-// in another namespace.
+// summaryText has the relevant fields of a kubelet's summary (k8s.io/kubelet/pkg/apis/stats/v1alpha1), and a PVC of the same name in
+// another namespace.
 const summaryText = `{"node":{"nodeName":"n0"},"pods":[
  {"volume":[{"name":"tmp","capacityBytes":10,"availableBytes":0},
   {"name":"data","capacityBytes":1000,"availableBytes":150,"usedBytes":800,"pvcRef":{"name":"data-bank-1","namespace":"bank"}},
   {"name":"raw","pvcRef":{"name":"data-bank-0","namespace":"bank"}}]},
  {"volume":[{"name":"data","capacityBytes":1000,"availableBytes":0,"pvcRef":{"name":"data-bank-1","namespace":"other"}}]}]}`
 
-// withKubelets returns one cluster with two running replicas on each of so many nodes, in which no command may be run.
+// withKubelets returns one cluster with two running replicas per node, in which exec is forbidden.
 func withKubelets(t *testing.T, nodes int, kubelet http.HandlerFunc) (*Clusters, []planner.Observation, *atomic.Int64) {
 	t.Helper()
 	var asked atomic.Int64
@@ -83,7 +83,7 @@ func TestWithoutRightsNothingIsKnown(t *testing.T) {
 	assert.Assert(t, asked.Load() <= kubeletsAtOnce, asked.Load())
 }
 
-// What a node answers holds nobody up, and leads nowhere else.
+// A bad response does not block the query, and redirects are not followed.
 func TestKubeletsThatAnswerBadly(t *testing.T) {
 	t.Parallel()
 	for name, kubelet := range map[string]http.HandlerFunc{

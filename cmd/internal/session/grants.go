@@ -11,13 +11,13 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Advice for when the name server inside the clusters is missing, or cannot be told where the other clusters are.
+// Hints for a missing in-cluster DNS server, and for missing API server addresses.
 const (
 	SetInCluster  = "set spec.dns.publish.serve.inCluster in the topology, then run `quorate apply`"
 	NameEndpoints = "set apiServer in the topology for each cluster listed above, then re-run the command"
 )
 
-// IssueAll gives every name server the credentials that are due, cluster by cluster. If one cluster fails, the others still get theirs.
+// IssueAll issues the credentials that are due to each in-cluster DNS server. A failure in one cluster does not stop the others.
 func (w *Clusters) IssueAll(ctx context.Context, due []planner.DueCredentials) (map[string][]kube.Grant, error) {
 	granted := map[string][]kube.Grant{}
 	var problems *multierror.Error
@@ -29,8 +29,8 @@ func (w *Clusters) IssueAll(ctx context.Context, due []planner.DueCredentials) (
 	return granted, problems.ErrorOrNil()
 }
 
-// issue asks each peer for a token and puts those that it gets into the Secret of the cluster, even if others failed. It
-// returns those that are new in the Secret.
+// issue requests a token from each peer and stores the tokens in the cluster's Secret, even if some requests fail. It returns the stored
+// ones.
 func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([]kube.Grant, error) {
 	own, err := w.ByName[cluster].OwnAccounts(ctx, w.Scopes[cluster])
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([
 			return nil
 		})
 	}
-	_ = group.Wait() // each goroutine leaves its error in errs
+	_ = group.Wait() // errors are collected in errs
 	var problems *multierror.Error
 	var got []kube.Grant
 	for i, peer := range peers {

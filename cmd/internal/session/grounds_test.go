@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/border"
 )
 
-// other is a work tree with a topology and its base, beside w.
+// other returns the files of an empty work tree w and a work tree o with a topology and its base.
 func other(more map[string]string) map[string]string {
 	files := map[string]string{
 		"w/.git/HEAD": "", "o/.git/HEAD": "", "o/deploy/t.yaml": strings.Replace(ownStore, "BASE", "../k", 1),
@@ -23,7 +23,6 @@ func other(more map[string]string) map[string]string {
 	return files
 }
 
-// loaded returns whether a topology in dir can be read with these directories allowed.
 func loaded(t *testing.T, dir, file string, also ...string) error {
 	t.Helper()
 	for i := range also {
@@ -33,8 +32,7 @@ func loaded(t *testing.T, dir, file string, also ...string) error {
 	return err
 }
 
-// A link in a work tree leads to no topology outside of it, wherever on the path the link is. A link to a whole checkout is
-// not part of a work tree.
+// The symlink may be anywhere in the path. A symlink to a whole checkout from outside a work tree is allowed.
 func TestLinkedDirectories(t *testing.T) {
 	dir := laid(t, other(map[string]string{
 		"w/deploy": "-> ../o/deploy", "w/far": "-> DIR/o", "w/none": "-> ../none", "by": "-> w/deploy", "home": "-> o",
@@ -49,7 +47,7 @@ func TestLinkedDirectories(t *testing.T) {
 	assert.NilError(t, WritesOut(filepath.Join(dir, "home/rendered")))
 }
 
-// The caller of a command may allow other directories: a second checkout, or the one around a submodule.
+// The directory may be a second checkout, or the parent of a submodule.
 func TestAlsoRead(t *testing.T) {
 	store := func(base string) string { return strings.Replace(ownStore, "BASE", base, 1) }
 	dir := laid(t, other(map[string]string{
@@ -65,7 +63,6 @@ func TestAlsoRead(t *testing.T) {
 	assert.ErrorContains(t, loaded(t, dir, "w/out.yaml", "o"), "link")
 }
 
-// For a topology that is piped, the border is that of the working directory.
 func TestBorderOfAPipe(t *testing.T) {
 	dir := laid(t, other(nil))
 	for where, allowed := range map[string]bool{"o": true, "w": false, ".": true} {

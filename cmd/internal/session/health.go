@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Unwell asks the database in every cluster whether it is healthy, as runs do before they take a replica down: replicas can be ready
-// while the data still lacks copies. It returns what is wrong. asked is false if there is something to ask and these credentials may not.
+// Unwell runs the database health check in every cluster and returns the problems. Replicas can be ready while data is under-replicated.
+// checked is false if a check is needed but no replica could be queried.
 func (w *Clusters) Unwell(ctx context.Context, observed []planner.Observation) (problems []string, asked bool) {
 	states := planner.States(observed)
 	gate := w.Input(observed).Commands().Hooks.Gate
@@ -37,7 +37,7 @@ func (w *Clusters) Unwell(ctx context.Context, observed []planner.Observation) (
 	return judge(w.Topology, *gate, w.Profile.SeedPort, states, heard), true
 }
 
-// judge says what is wrong by the database's answers. Whatever they say of a member that is on its way in or out is no fault.
+// judge returns the problems in the database's responses, ignoring members that are joining or leaving.
 func judge(t *regions.Topology, gate kustomize.Gate, port int, states []regions.ClusterState, heard []answers.Answer) []string {
 	var hosts []string
 	absent, moves := planner.Away(t, states), regions.Moving(states...)
@@ -55,13 +55,13 @@ func judge(t *regions.Topology, gate kustomize.Gate, port int, states []regions.
 	if slices.ContainsFunc(moves, func(m regions.Move) bool { return m.Kind != regions.MoveLeaves }) {
 		gate.Tables = slices.Clone(gate.Tables)
 		for i := range gate.Tables {
-			gate.Tables[i].Exact = false // a member that has not started has no name by which it could be known
+			gate.Tables[i].Exact = false // an unstarted member has no name to match
 		}
 	}
 	return answers.JudgeWithout(gate, port, heard, hosts, absent)
 }
 
-// askGate asks a replica that is up for every table of the gate. It returns nil if there is none, or if it may not be asked.
+// askGate runs all queries of the health check in a ready replica. It returns nil if there is none or exec is forbidden.
 func (w *Clusters) askGate(ctx context.Context, gate kustomize.Gate, state regions.ClusterState) *answers.Answer {
 	pod, found := w.database().ReadyPod(state)
 	if !found {

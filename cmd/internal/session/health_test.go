@@ -25,7 +25,7 @@ spec:
   regions: [{name: east, clusters: [{name: e1, replicas: 3}]}]
 `
 
-// etcdSays is what an etcd answers whose first two members are well, with more rows in its tables of endpoints and members.
+// etcdSays describes two healthy members, plus the given rows in the endpoint and member tables.
 func etcdSays(endpoints, members string, exit int) []answers.Answer {
 	var health, list, states []string
 	for n := range 2 {
@@ -41,7 +41,7 @@ func etcdSays(endpoints, members string, exit int) []answers.Answer {
 	}}}
 }
 
-// What the database says of a member that joins or leaves is a fault only if no run has that on record.
+// A joining or leaving member is a health problem only if no run recorded the change.
 func TestAMovingMemberIsNoFault(t *testing.T) {
 	t.Parallel()
 	d, err := built(t, threeMembers)

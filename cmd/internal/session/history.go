@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// History is what the clusters that answer know about a deployment's latest runs, newest first.
+// History lists a deployment's recent runs, newest first, as recorded in the reachable clusters.
 type History struct {
 	Deployment string
 	Runs       []regions.KnownRun
-	Silent     []string // clusters that did not answer
+	Silent     []string
 }
 
-// History asks every cluster for its runs. Clusters that do not answer are named, and are no error as long as one does answer.
+// History reads the recorded runs from every cluster. Unreachable clusters are an error only if no cluster is reachable.
 func (s *Session) History(ctx context.Context) (History, error) {
 	w, observed, err := s.Look(ctx, false)
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *Session) History(ctx context.Context) (History, error) {
 	return out, nil
 }
 
-// JournalOf returns the path of a run's journal on this machine; empty if it is not here.
+// JournalOf returns the path of a run's journal, or "" if it is not on this machine.
 func (s *Session) JournalOf(deployment, run string) string {
 	state, err := s.journals()
 	if err != nil || !filepath.IsLocal(run) || strings.ContainsAny(run, `/\`) {
@@ -66,7 +66,7 @@ func (s *Session) JournalOf(deployment, run string) string {
 	return path
 }
 
-// RunsHere lists the runs of a deployment that have a journal on this machine, the latest first.
+// RunsHere lists the runs that have a journal on this machine, newest first.
 func (s *Session) RunsHere(deployment string) []string {
 	state, err := s.journals()
 	if err != nil {
@@ -80,10 +80,10 @@ func (s *Session) RunsHere(deployment string) []string {
 	return journals
 }
 
-// Who is the user of this machine who runs the command, as user@host.
+// Who returns the local user as user@host.
 func (s *Session) Who() string { return s.runner().Who }
 
-// runner says who runs which command, for the record of a run.
+// runner returns a run record with the user, command and version.
 func (s *Session) runner() regions.RunRecord {
 	name := s.Env("USER")
 	if u, err := user.Current(); err == nil {

@@ -6,11 +6,10 @@ import (
 	"sync"
 )
 
-// ErrInterrupted ends a command that was interrupted.
+// ErrInterrupted is returned by a command that was interrupted.
 var ErrInterrupted = errors.New("interrupted")
 
-// Interrupts hands each interrupt to whoever is in charge: at first to a handler
-// that cancels the command; while a plan runs, to the run.
+// Interrupts passes each interrupt to the current handler: initially one that cancels the command, and during a run the run's own.
 type Interrupts struct {
 	Signals <-chan os.Signal
 	mu      sync.Mutex
@@ -37,7 +36,7 @@ func (i *Interrupts) Follow(handle func()) (stop func()) {
 	return func() { close(ended) }
 }
 
-// take puts another handler in charge and returns the one before.
+// take installs a handler and returns the previous one.
 func (i *Interrupts) take(handle func()) func() {
 	i.mu.Lock()
 	defer i.mu.Unlock()

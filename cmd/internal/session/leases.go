@@ -11,11 +11,10 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// leaseTerms say how a run takes its Leases.
 type leaseTerms struct {
-	info string // who runs it, for people
+	info string // a human-readable description of the run
 	ttl  time.Duration
-	died func(holder string) bool // whether a run is known to have ended
+	died func(holder string) bool // reports whether a run is known to have finished
 }
 
 type leasesPort struct {
@@ -23,11 +22,10 @@ type leasesPort struct {
 	leaseTerms
 }
 
-// leasePoll is how often a run looks again at a Lease that another one has.
 const leasePoll = time.Second
 
-// Acquire takes a free Lease at once. If another run has it, Acquire watches whether that run renews it: if so, that run is
-// alive and keeps us out; if not, Acquire waits until the Lease expires.
+// Acquire takes a free Lease immediately. If another run holds it, Acquire fails when that run renews it, and otherwise waits for it to
+// expire.
 func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
 	c, scope := p.w.at(cluster)
 	return p.outlast(ctx, cluster, waiting, func(ended string) error {
@@ -38,8 +36,7 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 	})
 }
 
-// outlast does something that needs a free Lease, as soon as the run that has it is known to be dead, or has not renewed it
-// for its whole duration. It fails if that run renews it.
+// outlast calls try until the Lease's holder is known to have finished or the Lease expires. It fails if the holder renews the Lease.
 func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(string), try func(ended string) error) error {
 	tick := time.NewTicker(leasePoll)
 	defer tick.Stop()
@@ -62,7 +59,7 @@ func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(st
 				taken.Expires.Format(time.TimeOnly)))
 		}
 		if taken.Holder != first.Holder || taken.Expires.After(first.Expires) {
-			return taken // renewed or passed on: that run is alive
+			return taken // renewed, or acquired by another run
 		}
 		select {
 		case <-tick.C:
@@ -72,7 +69,6 @@ func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(st
 	}
 }
 
-// who describes the holder of a Lease for people; by its identity if nothing else is known.
 func who(taken *kube.Held) string { return regions.InLine(cmp.Or(taken.Info, taken.Holder)) }
 
 func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
@@ -95,7 +91,7 @@ func (p leasesPort) request(holder string) kube.LeaseRequest {
 	return kube.LeaseRequest{Holder: holder, Info: p.info, Duration: p.ttl}
 }
 
-// takenLease tells the engine that renewing is pointless.
+// takenLease tells the engine to stop renewing.
 type takenLease struct {
 	error
 	holder string

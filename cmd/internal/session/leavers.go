@@ -12,30 +12,32 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// leavers are the clusters that the records know and the file lacks. The topology has them until they have left (decision 32).
+// leavers holds the clusters that the state ConfigMaps list but the topology file does not. They remain part of the topology until their
+// removal finishes (decision 32).
 type leavers struct {
-	// sought: each look finds out anew which they are. Otherwise they stay those that they were.
+	// sought makes each observation recompute the set.
 	sought bool
 	known  []regions.Leaver
-	// reach adds a cluster's client and scope, and why it has no context, if it has none.
+	// reach adds a cluster's client and scope. It records an unusable context in connectErrors.
 	reach    func(regions.Leaver) error
 	unopened map[string]error
 }
 
-// SeeLeavers makes each look find the clusters that leave, too. Session.Look does so by itself.
+// SeeLeavers makes observations include the clusters that are being removed. [Session.Look] enables this itself.
 func SeeLeavers(w *Clusters) { w.leavers.sought = true }
 
-// AsWritten makes a look reach no cluster but those that the file names.
+// AsWritten limits observations to the clusters in the topology file.
 func AsWritten(w *Clusters) { w.leavers.sought = false }
 
-// hold keeps the topology as it is until the returned function is called, for those who look while others work with it.
+// hold keeps the topology unchanged until the returned function is called, so that observing is safe during a run.
 func (l *leavers) hold() (end func()) {
 	sought := l.sought
 	l.sought = false
 	return func() { l.sought = sought }
 }
 
-// disowns says why nothing is known of a leaving cluster although its context may answer; empty: it is the one on record.
+// disowns explains why the observation of a removed cluster is unusable: its context is invalid or points to a different cluster.
+// Otherwise it returns "".
 func (l *leavers) disowns(o planner.Observation) string {
 	at := slices.IndexFunc(l.known, func(k regions.Leaver) bool { return k.Cluster.Name == o.Cluster })
 	switch {
@@ -63,7 +65,7 @@ func (w *Clusters) observeLeavers(ctx context.Context, staying []planner.Observa
 	if len(names) == 0 {
 		return staying, nil
 	}
-	seen := w.observeEach(ctx, names, false) // they have no overlay to compare
+	seen := w.observeEach(ctx, names, false) // they have no overlay to diff
 	if w.leavers.sought {
 		w.noteServices(seen)
 	}
@@ -74,7 +76,7 @@ func (w *Clusters) observeLeavers(ctx context.Context, staying []planner.Observa
 	return out, nil
 }
 
-// widen makes these the clusters that leave. Others may still work with the deployment as it was, so that is replaced, not changed.
+// widen replaces the deployment instead of modifying it, because other goroutines may still use it.
 func (w *Clusters) widen(found []regions.Leaver) error {
 	for i, l := range found {
 		found[i].Cluster.Context = cmp.Or(w.contexts[l.Cluster.Name], l.Cluster.Context)
@@ -83,7 +85,7 @@ func (w *Clusters) widen(found []regions.Leaver) error {
 		return nil
 	}
 	if w.built != nil {
-		w.built() // it writes into the deployment
+		w.built() // the build writes to the deployment
 	}
 	w.ByName, w.Scopes = maps.Clone(w.ByName), maps.Clone(w.Scopes)
 	for _, l := range w.leavers.known {
@@ -99,7 +101,7 @@ func (w *Clusters) widen(found []regions.Leaver) error {
 	return nil
 }
 
-// noteServices notes the governing Services of the leaving clusters' StatefulSets, which no overlay tells.
+// noteServices takes the governing Services from the live StatefulSets, because removed clusters have no overlay.
 func (w *Clusters) noteServices(seen []planner.Observation) {
 	services := map[string]map[string]string{}
 	for _, o := range seen {
@@ -112,7 +114,7 @@ func (w *Clusters) noteServices(seen []planner.Observation) {
 	w.services = services
 }
 
-// likelyServices returns the governing Services that the pools of a leaving cluster have, if they are like those of the others.
+// likelyServices assumes that a removed cluster's pools use the same Services as those of the other clusters.
 func (w *Clusters) likelyServices(cluster string) map[string]string {
 	others := map[string]string{}
 	for _, name := range regions.ClusterNames(regions.Staying(w.Topology)) {
@@ -126,7 +128,7 @@ func (w *Clusters) likelyServices(cluster string) map[string]string {
 	return out
 }
 
-// with returns the deployment of the file, with these clusters beside those that the file has.
+// with returns the deployment with the file's clusters plus the given ones.
 func (d *Deployment) with(leaving []regions.Leaver) *Deployment {
 	if len(leaving) == 0 && len(regions.LeavingClusters(d.Topology)) == 0 {
 		return d
@@ -136,7 +138,7 @@ func (d *Deployment) with(leaving []regions.Leaver) *Deployment {
 	return &out
 }
 
-// scopeOfLeaver returns the scope of a leaving cluster. Its Secrets are not read: nothing is issued there any more.
+// scopeOfLeaver excludes Secrets, because nothing is issued in a removed cluster.
 func (w *Clusters) scopeOfLeaver(c regions.Cluster) kube.Scope {
 	scope := scopeOf(w.Deployment, c, w.Given.ReadOnly)
 	if w.Topology.NameServerInCluster() != nil {

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The kubeconfig has no context for euw1. Nobody is asked through the others.
+// twoContexts has no context for euw1. The other contexts are never contacted.
 const twoContexts = `apiVersion: v1
 kind: Config
 clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]
@@ -25,7 +25,7 @@ users: [{name: u, user: {token: t}}]
 contexts: [{name: use1, context: {cluster: c, user: u}}, {name: usw1, context: {cluster: c, user: u}}]
 `
 
-// withoutEurope returns the clusters of a file that has lost its last region, and what they answer.
+// withoutEurope returns the clusters of a topology whose last region was deleted, and their observations.
 func withoutEurope(t *testing.T) (*Clusters, []planner.Observation) {
 	t.Helper()
 	former, err := os.ReadFile(filepath.Join("testdata", "rights", "builtin.yaml"))
@@ -52,7 +52,7 @@ func withoutEurope(t *testing.T) (*Clusters, []planner.Observation) {
 	return w, observed
 }
 
-// A cluster that was given up may be gone from the kubeconfig too. It is silent then, and keeps its names.
+// Such a cluster keeps its DNS records.
 func TestLeaverWithoutAContext(t *testing.T) {
 	t.Parallel()
 	w, staying := withoutEurope(t)
@@ -88,7 +88,6 @@ func TestLeaverWithoutAContext(t *testing.T) {
 	assert.Assert(t, w.CheckWithout(observed) != nil)
 }
 
-// What the guide has people grant before they take a cluster out of the file is enough.
 func TestRightsInALeavingCluster(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"builtin", "cert-manager"} {

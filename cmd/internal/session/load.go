@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Deployment is a topology with everything that follows from it offline.
+// Deployment is a topology with everything that can be derived from it offline.
 type Deployment struct {
 	File     string
 	Topology *regions.Topology
@@ -28,11 +28,11 @@ type Deployment struct {
 	Profile   kustomize.Profile
 	Rendering kustomize.Rendering
 	Desired   map[string][]map[string]any // built objects, per cluster
-	// LeftAlone are the clusters that a former topology has and the present one does not name: nothing is changed there.
+	// LeftAlone lists the clusters of a rollback's topology that the current topology lacks. They are not changed.
 	LeftAlone []string
-	// Resized are the numbers of replicas that a former topology has otherwise than the present one, such as use1=3.
+	// Resized lists the replica counts of a rollback's topology that differ from the current ones, such as use1=3.
 	Resized []string
-	// ReplicasAt says where each cluster's replicas are written, as file:line.
+	// ReplicasAt maps each cluster to the file:line of its replica count.
 	ReplicasAt map[string]string
 
 	// findings are the faults of the built objects, and findingSources the entries that cause them (checkManifests).
@@ -41,12 +41,12 @@ type Deployment struct {
 
 	read   Declaration
 	render func(*regions.Topology) (kustomize.Rendering, error)
-	// For the clusters that leave: contexts that count instead of those on record, and their governing Services by pool.
+	// For removed clusters: contexts that override the recorded ones, and the governing Services by pool.
 	contexts map[string]string
 	services map[string]map[string]string
 }
 
-// Declaration is a topology file as it was read: once, since it may be a pipe.
+// Declaration holds the contents of a topology file, which is read only once because it may be a pipe.
 type Declaration struct {
 	File     string
 	Data     []byte
@@ -54,7 +54,7 @@ type Declaration struct {
 	Problems regions.Problems
 }
 
-// Declare reads and validates the topology file. If it fails, the declaration has as much as could be read.
+// Declare reads and validates the topology file. On failure, the result holds whatever could be read.
 func (s *Session) Declare(ctx context.Context) (Declaration, error) {
 	file := s.File
 	data, err := ReadFile(ctx, file, s.AlsoRead...)
@@ -64,7 +64,7 @@ func (s *Session) Declare(ctx context.Context) (Declaration, error) {
 	return Parse(data, file)
 }
 
-// Parse validates a topology.
+// Parse parses and validates a topology.
 func Parse(data []byte, file string) (Declaration, error) {
 	t, problems := regions.Parse(data, file)
 	d := Declaration{file, data, t, problems}
@@ -74,7 +74,7 @@ func Parse(data []byte, file string) (Declaration, error) {
 	return d, nil
 }
 
-// Load goes from the topology file to the built objects of every cluster.
+// Load reads the topology file and builds every cluster's objects.
 func (s *Session) Load(ctx context.Context) (*Deployment, error) {
 	read, err := s.Declare(ctx)
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Session) Load(ctx context.Context) (*Deployment, error) {
 	return s.Build(read)
 }
 
-// Build goes from a valid topology to the built objects of every cluster.
+// Build builds every cluster's objects from a valid topology.
 func (s *Session) Build(read Declaration) (*Deployment, error) {
 	d, err := s.rendered(read)
 	if err != nil {
@@ -96,7 +96,7 @@ func (s *Session) Build(read Declaration) (*Deployment, error) {
 	return d, nil
 }
 
-// rendered goes from a valid topology to the overlays of every cluster, which are not built yet.
+// rendered renders every cluster's overlay without building it.
 func (s *Session) rendered(read Declaration) (*Deployment, error) {
 	t := read.Topology
 	root, dir, err := read.base(s.AlsoRead)
@@ -118,7 +118,6 @@ func (s *Session) rendered(read Declaration) (*Deployment, error) {
 	return d, err
 }
 
-// replicasAt finds where each cluster's replicas are written.
 func (d Declaration) replicasAt() map[string]string {
 	out := map[string]string{}
 	for cluster, line := range regions.ReplicaLines(d.Data, d.File) {
@@ -127,8 +126,8 @@ func (d Declaration) replicasAt() map[string]string {
 	return out
 }
 
-// base finds the user's own kustomize directory: dir, in a file system that has everything it builds on. root is nil if the
-// profile brings manifests.
+// base locates spec.base as dir within root, a file system that also contains its dependencies. root is nil if the profile provides the
+// manifests.
 func (d Declaration) base(also []string) (root fs.FS, dir string, err error) {
 	const field = "spec.base"
 	base := d.Topology.Spec.Base
@@ -165,7 +164,7 @@ func (d Declaration) base(also []string) (root fs.FS, dir string, err error) {
 	return nil, "", InvalidTopology{d.File, regions.Problems{p}}
 }
 
-// build builds every overlay, and returns the problems of all clusters together.
+// build builds every overlay and returns the problems of all clusters.
 func (d *Deployment) build() error {
 	d.Desired = map[string][]map[string]any{}
 	added := &additions{Deployment: d, blamed: map[string]bool{}}
@@ -195,7 +194,7 @@ func (d *Deployment) build() error {
 	return nil
 }
 
-// checked returns the objects of an overlay, if they are what the topology asks for in its cluster.
+// checked returns an overlay's objects if they match the topology of its cluster.
 func (d *Deployment) checked(overlay kustomize.Overlay, built build.Built) ([]map[string]any, error) {
 	if built.Err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", overlay.Cluster, built.Err)
@@ -211,7 +210,7 @@ func (d *Deployment) checked(overlay kustomize.Overlay, built build.Built) ([]ma
 	return built.Objects, nil
 }
 
-// Services returns the governing Service of each pool of a cluster: pool → Service.
+// Services maps each pool of a cluster to its governing Service.
 func (d *Deployment) Services(cluster string) map[string]string {
 	out := map[string]string{}
 	maps.Copy(out, d.services[cluster])
@@ -235,10 +234,10 @@ func (d *Deployment) Names() []string {
 	return regions.ClusterNames(d.Topology)
 }
 
-// Wanted returns what a plan is made from, as far as that needs no look at any cluster.
+// Wanted returns the part of a plan's input that needs no cluster access.
 func (d *Deployment) Wanted() planner.Input { return d.WantedWith(planner.Input{}) }
 
-// WantedWith is Wanted together with the options in given.
+// WantedWith is DesiredInput merged with the given options.
 func (d *Deployment) WantedWith(given planner.Input) planner.Input {
 	given.Topology, given.Profile, given.Desired, given.ReplicasAt = d.Topology, d.Profile, d.Desired, d.ReplicasAt
 	given.CheckManifests, given.FindingSources = true, d.findingSources

@@ -14,9 +14,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Look loads the deployment and asks every cluster about it. The overlays are built while the clusters are asked what they
-// have; only the comparison waits for them. If they cannot be built, Look stops asking, and that is the error, whatever
-// else is wrong.
+// Look loads the deployment and observes every cluster. The overlays are built concurrently, and only the diff waits for them. A build
+// error cancels the observation and takes precedence over other errors.
 func (s *Session) Look(ctx context.Context, compare bool, wishes ...func(*Clusters)) (*Clusters, []planner.Observation, error) {
 	read, err := s.Declare(ctx)
 	if err != nil {
@@ -38,7 +37,7 @@ func (s *Session) Look(ctx context.Context, compare bool, wishes ...func(*Cluste
 		}
 	}
 	if len(read.Topology.OrderedClusters()) > fewClusters {
-		build() // with many clusters, the memory that both need at once matters more than the time of one
+		build() // with many clusters, peak memory matters more than latency
 	} else {
 		go build()
 	}
@@ -51,13 +50,12 @@ func (s *Session) Look(ctx context.Context, compare bool, wishes ...func(*Cluste
 	return w, observed, err
 }
 
-// fewClusters is how many clusters can be looked at in little memory.
+// fewClusters is the number of clusters above which observation is tuned to save memory.
 const fewClusters = 10
 
-// collecting sets how often garbage is collected while clusters are looked at. Few clusters make little garbage, and
-// collecting it again and again took a quarter of the work, so it stays until there is three times what is in use. Later
-// would be slower again, since virtual machines pay for each new page. With many clusters memory matters more, and garbage
-// is collected sooner than Go would. The returned function ends that. If GOGC is set, it decides instead.
+// collecting sets the GC percentage until the returned function is called, unless GOGC is set. With few clusters, the default spends a
+// quarter of the CPU time on GC, so the heap may triple; a larger heap is slower again, because new pages are expensive in virtual
+// machines. With many clusters, it collects earlier than the default to save memory.
 func (s *Session) collecting(clusters int) (end func()) {
 	const rarely, often = 200, 50
 	if s.Env("GOGC") != "" {
@@ -71,7 +69,7 @@ func (s *Session) collecting(clusters int) (end func()) {
 	return func() { debug.SetGCPercent(before) }
 }
 
-// LookAt asks every cluster about a deployment.
+// LookAt creates the clients of a deployment and observes every cluster.
 func (s *Session) LookAt(
 	ctx context.Context, d *Deployment, compare bool, wishes ...func(*Clusters),
 ) (*Clusters, []planner.Observation, error) {
@@ -93,7 +91,7 @@ func (s *Session) LookAt(
 	return w, observed, err
 }
 
-// Changes sends a signal when anything changes in any cluster. Changes that come while nobody receives make one signal.
+// Changes signals changes in any cluster. Signals are coalesced until they are received.
 func (w *Clusters) Changes(ctx context.Context) <-chan struct{} {
 	out := make(chan struct{}, 1)
 	for _, name := range w.Names() {
@@ -102,7 +100,7 @@ func (w *Clusters) Changes(ctx context.Context) <-chan struct{} {
 			for range c.Watch(ctx, scope) {
 				select {
 				case out <- struct{}{}:
-				default: // a signal is waiting already
+				default: // a signal is already pending
 				}
 			}
 		}()
@@ -110,11 +108,11 @@ func (w *Clusters) Changes(ctx context.Context) <-chan struct{} {
 	return out
 }
 
-// Observe asks all clusters at once what they have and, if compare is set, what applying the overlay would change. A
-// cluster that gives no usable answer is part of the result, with the reason. Only an interrupt is an error.
+// Observe reads all clusters in parallel. If compare is set, it also diffs them against the overlays and runs the queries that a plan
+// needs. Unreachable clusters are part of the result, with the reason, and cause no error.
 func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observation, error) {
 	if compare && !w.Given.ReadOnly {
-		w.ReadSecrets() // what is planned may be run
+		w.ReadSecrets() // the plan may be applied
 	}
 	out, err := w.observeAll(ctx, compare)
 	if err != nil || !compare {
@@ -125,7 +123,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	}
 	w.askCA(ctx, out)
 	if planner.MarkTrust(planner.Staying(w.Input(out))) {
-		return w.Observe(ctx, compare) // the pod templates count the changes of the trusted authority, and their number is known only now
+		return w.Observe(ctx, compare) // the pod templates include the number of CA changes, which is known only now
 	}
 	out = w.askMoves(ctx, out)
 	w.queryForPlan(ctx, out)
@@ -139,7 +137,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	return out, nil
 }
 
-// observeAll asks the clusters of the topology, and those that leave it.
+// observeAll includes the clusters that are being removed.
 func (w *Clusters) observeAll(ctx context.Context, compare bool) ([]planner.Observation, error) {
 	out, err := w.observeLeavers(ctx, w.observeEach(ctx, regions.ClusterNames(regions.Staying(w.Topology)), compare))
 	if ctx.Err() != nil {
@@ -151,7 +149,7 @@ func (w *Clusters) observeAll(ctx context.Context, compare bool) ([]planner.Obse
 	return planner.Heard(w.Topology, w.Given.Without, out), nil
 }
 
-// observeEach asks these clusters at once.
+// observeEach observes the named clusters in parallel.
 func (w *Clusters) observeEach(ctx context.Context, names []string, compare bool) []planner.Observation {
 	out := make([]planner.Observation, len(names))
 	answered := make([]atomic.Bool, len(names))
@@ -167,7 +165,7 @@ func (w *Clusters) observeEach(ctx context.Context, names []string, compare bool
 	return out
 }
 
-// looksAt says which clusters are still being looked at; empty: none.
+// looksAt returns "" if all clusters have responded.
 func looksAt(names []string, answered []atomic.Bool) string {
 	var left []string
 	for i, name := range names {
@@ -181,7 +179,7 @@ func looksAt(names []string, answered []atomic.Bool) string {
 	return "waiting for a response from " + strings.Join(left, ", ")
 }
 
-// overlay waits for a cluster's objects; nil if they cannot be built.
+// overlay returns nil if the overlays cannot be built.
 func (w *Clusters) overlay(cluster string) []map[string]any {
 	if w.built != nil && !w.built() {
 		return nil
@@ -189,12 +187,11 @@ func (w *Clusters) overlay(cluster string) []map[string]any {
 	return w.Desired[cluster]
 }
 
-// asksVoters reports whether a look asks the database in a cluster how many voters its data has.
 func (w *Clusters) asksVoters(cluster string, compare bool) bool {
 	return (compare || w.countsVoters) && !w.Given.ReadOnly && !regions.Leaves(w.Topology, cluster)
 }
 
-// ObserveOne asks one cluster.
+// ObserveOne observes one cluster.
 func (w *Clusters) ObserveOne(ctx context.Context, name string, compare bool) planner.Observation {
 	if w.Patience > 0 {
 		var cancel context.CancelFunc

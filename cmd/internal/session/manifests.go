@@ -69,13 +69,13 @@ func (d *Deployment) isRepeat(a, b manifest.Finding) bool {
 	return a.SameFault(b) && (a.Name == b.Name || d.Topology.SetPerZone())
 }
 
-// traceFindings returns the faults of a cluster, each with its source: it drops the additions from the last to the first, until the
-// fault disappears. known are the findings of other clusters, which save that work if the cluster has no additions of its own.
+// traceFindings returns a cluster's faults with their sources, found by removing additions from last to first until the fault disappears.
+// known holds the findings of other clusters, which are reused if this cluster has only shared additions.
 func (d *Deployment) traceFindings(c regions.Cluster, known []sourcedFinding) []sourcedFinding {
 	additions := d.Topology.AdditionsOf(c.Name)
 	isShared := func(source string) bool { return !strings.HasPrefix(source, "spec.regions") }
 	onlyShared := !slices.ContainsFunc(additions, func(a regions.Addition) bool { return !isShared(a.Path) })
-	without := map[int][]manifest.Finding{} // by the number of additions that are left
+	without := map[int][]manifest.Finding{} // by the number of remaining additions
 	var out []sourcedFinding
 	for _, f := range manifest.Check(d.Topology, c, d.Desired[c.Name]) {
 		at := slices.IndexFunc(known, func(k sourcedFinding) bool { return isShared(k.source) && d.isRepeat(f, k.Finding) })

@@ -109,7 +109,7 @@ func TestFaultOfOneClusterIsNotAllowedInOthers(t *testing.T) {
 	plan := planner.Build(in)
 	assertRefusals(t, plan, regions.CodeUnsafeFlag)
 	assert.Equal(t, len(plan.Refusals), 2)
-	in.GoesBack = true // what ran before may run again
+	in.GoesBack = true // a rollback may restore a fault that ran before
 	assertRefusals(t, planner.Build(in))
 }
 
@@ -136,7 +136,7 @@ func TestNoReplicaStartsWithADestructiveFlag(t *testing.T) {
 	assertRefusals(t, planner.BuildRestart(clusters.Observe(corrected), planner.Restart{}))
 }
 
-// ownBase builds a base of the user's own with one container, or more after a comma. Its PVC is called data.
+// ownBase builds a user-provided base with one container, or more after a comma. Its PVC is named data.
 func ownBase(t *testing.T, profile, container, kustomization string) *Deployment {
 	t.Helper()
 	topology := strings.NewReplacer("BASE", "./base", "generic", profile).Replace(ownStore)
@@ -243,7 +243,6 @@ func TestDataDirectoryInAConfigMap(t *testing.T) {
 	}
 }
 
-// A source of settings that cannot be read does not hide a change in those that can.
 func TestDataMovesNextToUnknownSettings(t *testing.T) {
 	const secret, dataDir = ", envFrom: [{secretRef: {name: external}}]", " --data-dir /data/etcd"
 	const store = "volumeMounts: [{name: data, mountPath: /cockroach/cockroach-data}], command: [sh, -c, '%s']"

@@ -16,7 +16,7 @@ import (
 const (
 	podSpec    = "/spec/template/spec"
 	container0 = podSpec + "/containers/0"
-	// firstPatchLine is the line of spec.patches[0] in the topologies of withPatches.
+	// firstPatchLine is the line of spec.patches[0] in the result of topologyWithPatches.
 	firstPatchLine = 14
 )
 
@@ -88,7 +88,7 @@ func installationPlan(d *Deployment) *planner.Plan {
 type manifestCase struct {
 	name, profile string
 	patches       []string // the last one causes the fault
-	code          string   // empty: no fault
+	code          string   // empty if there is no fault
 	onlyWarns     bool
 }
 
@@ -256,7 +256,7 @@ func TestSurvivalGoalIsNotClaimedWithoutSchedulingRules(t *testing.T) {
 		assert.NilError(t, err)
 		assert.DeepEqual(t, planner.GuaranteeOf(d.Topology, d.Desired), want)
 		assert.DeepEqual(t, installationPlan(d).Promise.Guaranteed, want)
-		if want != nil { // the hint's way out
+		if want != nil { // lowering the goal, as the hint suggests, avoids the refusal
 			d, err = built(t, topology+fmt.Sprintf("  survive: {failure: %s, whileUpdating: %s}\n", want.Failure, want.WhileUpdating))
 			assert.NilError(t, err)
 			assert.Equal(t, len(installationPlan(d).Refusals), 0)
@@ -264,7 +264,7 @@ func TestSurvivalGoalIsNotClaimedWithoutSchedulingRules(t *testing.T) {
 	}
 }
 
-// The patch that an unknown topology field leads to can be pasted, and causes no warning.
+// The patch that is suggested for an unknown topology field can be pasted, and causes no warning.
 func TestPatchesInHintsWork(t *testing.T) {
 	for field, value := range map[string]string{
 		"extraArgs": "--cache=35%", "env": "[{name: TZ, value: UTC}]", "podAnnotations": "{a: b}",

@@ -8,12 +8,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AskMembers returns the observations with the database's own list of its members, if most of the clusters that answer give the same.
+// AskMembers adds the database's member list to the observations, if a majority of the responding clusters agree on it.
 func (w *Clusters) AskMembers(ctx context.Context, observed []planner.Observation) []planner.Observation {
 	return w.database().Members(ctx, w.Input(observed))
 }
 
-// askMoves asks what a plan needs to know if members may come or go.
+// askMoves runs the queries that a plan needs to add or remove members.
 func (w *Clusters) askMoves(ctx context.Context, observed []planner.Observation) []planner.Observation {
 	if planner.AsksMembers(w.Input(observed)) {
 		observed = w.AskMembers(ctx, observed)

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Zone returns what name servers, and those who ask them, need to know of the deployment.
+// Zone returns what DNS servers and their clients need to know about the deployment.
 func (w *Clusters) Zone() nameservers.Zone {
 	return nameservers.Zone{
 		Topology: w.Topology, File: w.File, Ports: nameservers.PortsOf(w.Profile), Services: w.Services,
@@ -18,8 +18,8 @@ func (w *Clusters) Zone() nameservers.Zone {
 	}
 }
 
-// Authority returns the name servers that the topology names. If it names none, it starts one in this process, which the
-// planner allows only in a sandbox. The returned text says which it is; the returned function ends it.
+// Authority returns a client for the topology's DNS servers, a description of them, and a close function. If the topology has none, it
+// starts one in this process, which the planner allows only in a sandbox.
 func (w *Clusters) Authority(ctx context.Context, observed []planner.Observation) (nameservers.Client, string, func() error, error) {
 	if standing, where, ok := w.Zone().Standing(planner.Answering(observed)); ok {
 		return standing, where, func() error { w.CloseTunnels(); return nil }, nil
@@ -27,7 +27,7 @@ func (w *Clusters) Authority(ctx context.Context, observed []planner.Observation
 	return w.Zone().Own(ctx, planner.Slots(w.Input(observed)), planner.Answering(observed))
 }
 
-// Targets returns the primaries into which the topology has names written (Zone.Targets).
+// Targets returns the primary DNS servers to which the topology publishes records.
 func (w *Clusters) Targets(env func(string) string, attempts int) ([]sync.Target, error) {
 	targets, err := w.Zone().Targets(env, attempts)
 	if err != nil {
@@ -37,8 +37,7 @@ func (w *Clusters) Targets(env func(string) string, attempts int) ([]sync.Target
 	return targets, nil
 }
 
-// WantedNow returns the names that the clusters which answer call for at this moment; the others count as unread. It does
-// not go on watching them.
+// WantedNow returns a snapshot of the desired records of the reachable clusters. The other clusters count as unread.
 func (w *Clusters) WantedNow(ctx context.Context, observed []planner.Observation) (dns.Wanted, error) {
 	now, end, err := w.Follow(ctx, observed)
 	if err != nil {
@@ -48,7 +47,7 @@ func (w *Clusters) WantedNow(ctx context.Context, observed []planner.Observation
 	return wanted, end()
 }
 
-// Follow watches the clusters that answered until end is called. now returns the names that they call for when it is called.
+// Follow watches the reachable clusters until stop is called. current returns their desired records.
 func (w *Clusters) Follow(ctx context.Context, observed []planner.Observation) (now func() dns.Wanted, end func() error, err error) {
 	if err := w.WrongClusters(observed); err != nil {
 		return nil, nil, err

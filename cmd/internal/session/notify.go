@@ -19,14 +19,13 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Notify says whom a run tells when it needs somebody, and how it ended. The URL of a webhook is a secret: anybody who has
-// it can write there.
+// Notify configures the notifications sent when a run needs the user or finishes. The webhook URL is a secret.
 type Notify struct {
-	Command string // a program that gets the message on its standard input; empty: none
-	URL     string // of a webhook that gets it as the body of a POST; empty: none
+	Command string // an optional program that receives each message on standard input
+	URL     string // an optional webhook that receives each message in a POST
 }
 
-// CheckReceivers refuses a program that cannot be started, and an address that no message could be sent to.
+// CheckReceivers rejects a command that is not executable and a URL that is not HTTP or HTTPS.
 func (n Notify) CheckReceivers() error {
 	if n.Command != "" {
 		if _, err := exec.LookPath(n.Command); err != nil {
@@ -44,7 +43,7 @@ func (n Notify) CheckReceivers() error {
 	return nil
 }
 
-// Message is what the receivers get.
+// Message is the message that the receivers get.
 type Message struct {
 	FormatVersion string    `json:"format_version"`
 	Event         Happening `json:"event"`
@@ -52,29 +51,29 @@ type Message struct {
 	Deployment    string    `json:"deployment"`
 	Run           string    `json:"run"`
 	Step          string    `json:"step,omitempty"`
-	// Text is a sentence for people, by the name under which chat systems look for it.
+	// Text is a human-readable summary, under the key that chat webhooks expect.
 	Text string `json:"text"`
 }
 
-// Happening is what a message is about.
+// Happening is the type of a notification.
 type Happening string
 
-// What a run tells of.
+// Notification types.
 const (
-	HappeningWaiting Happening = "waiting" // for an approval, or for a window
-	HappeningPaused  Happening = "paused"  // until somebody resumes it
-	HappeningStopped Happening = "stopped" // somebody stopped or interrupted it
+	HappeningWaiting Happening = "waiting" // for an approval or a maintenance window
+	HappeningPaused  Happening = "paused"  // until a user resumes the run
+	HappeningStopped Happening = "stopped" // a user stopped or interrupted the run
 	HappeningFailed  Happening = "failed"
 	HappeningDone    Happening = "done"
 )
 
-// messageVersion is the format of a Message. Minors only add.
+// messageVersion versions Notification. Minor versions only add fields.
 const messageVersion = "1.0"
 
-// notifyPatience is how long a message may take to reach its receiver, and how long the end of a run waits for the last messages.
+// notifyPatience limits each delivery, and the wait for queued messages at the end of a run.
 const notifyPatience = 10 * time.Second
 
-// notifier sends messages about a run to the receivers, one after the other. If one fails, standard error says so, and the run goes on.
+// notifier delivers a run's notifications in order. Failed deliveries are printed and do not stop the run.
 type notifier struct {
 	Notify
 	deployment, run string
@@ -82,17 +81,16 @@ type notifier struct {
 	narration       io.Writer
 	messages        chan Message
 	told            sync.WaitGroup
-	last            string          // the wait that was reported last
-	secrets         []string        // variables that the program does not get
+	last            string          // the most recently reported wait
+	secrets         []string        // withheld from the program
 	ctx             context.Context //nolint:containedctx // of all messages: the run's own may have been aborted
 	giveUp          context.CancelFunc
 }
 
-// mostMessages is how many may wait for a slow receiver. More are dropped.
+// mostMessages bounds the queue for a slow receiver. Further messages are dropped.
 const mostMessages = 100
 
-// notifier returns the notifier of a run. Its program gets the address of the webhook, since it is there to tell others,
-// and none of the other secrets.
+// notifier starts a run's notifier. Its program receives the webhook URL, but none of the other secrets.
 func (s *Session) notifier(deployment, run string, secrets ...string) *notifier {
 	n := &notifier{
 		Notify: s.Notify, deployment: deployment, run: run, secrets: secrets, now: s.Now, narration: s.Narration,
@@ -105,7 +103,7 @@ func (s *Session) notifier(deployment, run string, secrets ...string) *notifier 
 	return n
 }
 
-// event reports a wait that somebody has to end, once.
+// event reports each wait for approval, resumption or a maintenance window once.
 func (n *notifier) event(e rollout.Event) {
 	if e.Awaits == "" || e.Step+e.Message == n.last {
 		return
@@ -118,7 +116,7 @@ func (n *notifier) event(e rollout.Event) {
 	n.tell(happening, e.Step, e.Message)
 }
 
-// end reports how the run ended. It returns when every message has arrived, or had its time.
+// end sends the run's result and waits until all messages are delivered or time out.
 func (n *notifier) end(err error) {
 	switch {
 	case err == nil:
@@ -145,7 +143,7 @@ func (n *notifier) tell(what Happening, step, text string) {
 	}
 	select {
 	case n.messages <- m:
-	default: // too many are waiting
+	default: // the queue is full
 	}
 }
 
@@ -192,11 +190,11 @@ func (n *notifier) post(body []byte) error {
 		return errors.New("webhook QUORATE_NOTIFY_URL: invalid URL")
 	}
 	request.Header.Set("Content-Type", "application/json")
-	// A redirect may turn the POST into a GET without the message, and that could succeed.
+	// A redirect may turn the POST into a GET, which could succeed without delivering the message.
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	response, err := client.Do(request)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		err = failed.Err // without the address, which is a secret
+		err = failed.Err // omit the URL, which is a secret
 	}
 	if err != nil {
 		return fmt.Errorf("webhook QUORATE_NOTIFY_URL: %w", err)

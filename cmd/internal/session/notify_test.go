@@ -18,7 +18,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A webhook hears of each wait for somebody once, and of the end.
 func TestNotify(t *testing.T) {
 	t.Parallel()
 	heard := make(chan Message, 10)
@@ -55,7 +54,6 @@ func TestNotify(t *testing.T) {
 	assert.Equal(t, said.String(), "")
 }
 
-// A run goes on if somebody cannot be told, and nobody is shown the address of a webhook.
 func TestNobodyHears(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.NotFoundHandler())
@@ -73,7 +71,7 @@ func TestNobodyHears(t *testing.T) {
 	}
 }
 
-// A webhook that redirects the message has not taken it: it would arrive empty there.
+// Following the redirect would drop the message body.
 func TestRedirectedWebhook(t *testing.T) {
 	t.Parallel()
 	asked := 0
@@ -91,7 +89,7 @@ func TestRedirectedWebhook(t *testing.T) {
 	assert.Assert(t, strings.Contains(said.String(), "302") && !strings.Contains(said.String(), "secret"), said.String())
 }
 
-// A program that does not exist is refused before the run. If one prints without end, only the end of that is shown.
+// A missing program is rejected before the run. Only the end of a long output is shown.
 func TestNotifyCommand(t *testing.T) {
 	t.Parallel()
 	missing := Notify{Command: filepath.Join(t.TempDir(), "missing")}
@@ -106,7 +104,6 @@ func TestNotifyCommand(t *testing.T) {
 		said.String())
 }
 
-// The command of a topology tells when the latest backup ended.
 func TestBackupCommand(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// WrongClusters returns an error if a context reaches another cluster than the one on record: what that shows is not about
-// this deployment. In a region that is evacuated, such a cluster is no error: from then on it counts as silent in observed.
+// WrongClusters returns an error if a context points to a different cluster than the recorded one. In an evacuated region, it instead
+// marks the cluster as unreachable in observed.
 func (w *Clusters) WrongClusters(observed []planner.Observation) error {
 	in := w.Input(observed)
 	copy(observed, planner.SetAside(in))
@@ -28,14 +28,14 @@ func (w *Clusters) WrongClusters(observed []planner.Observation) error {
 	return nil
 }
 
-// Silence returns an error that names the clusters that did not answer, and why; nil if all did.
+// Silence names the unreachable clusters with the reasons. It returns nil if all are reachable.
 func Silence(observed []planner.Observation) error {
 	return silenceOf(observed, func(o planner.Observation) string {
 		return fmt.Sprintf("%s (%s)", o.Cluster, regions.OneLine(o.Unreachable))
 	})
 }
 
-// SilenceShown is Silence without the reasons, for when those have been shown cluster by cluster.
+// SilenceShown is UnreachableError without the reasons, for callers that have already printed them.
 func SilenceShown(observed []planner.Observation) error {
 	return silenceOf(observed, func(o planner.Observation) string { return o.Cluster })
 }
@@ -53,7 +53,7 @@ func silenceOf(observed []planner.Observation, describe func(planner.Observation
 	return failure.Silent(fmt.Errorf("unreachable: %s", strings.Join(silent, ", ")))
 }
 
-// Runnable returns an error if a plan may not run. If clusters are silent, that may be the only reason, and then the error says so.
+// Runnable returns an error if the plan is refused. The error blames unreachable clusters if they may be the only cause.
 func Runnable(plan *planner.Plan) error {
 	var codes []string
 	for _, r := range plan.Refusals {
@@ -82,8 +82,8 @@ func Runnable(plan *planner.Plan) error {
 	return failure.Unsafe(fmt.Errorf("refused: %s (nothing was changed)", strings.Join(slices.Compact(codes), ", ")))
 }
 
-// LeftOut returns an error if a plan leaves something out, such as clusters that do not answer: everything else may be
-// done, but the deployment is not yet as it should be.
+// LeftOut returns an error if the plan omits work, for example in unreachable clusters, so that the deployment will not match the
+// topology after the run.
 func LeftOut(plan *planner.Plan) error {
 	silent, going := plan.Mute(), plan.NamespacesGoing()
 	switch {
@@ -114,8 +114,8 @@ func without(err error, plan *planner.Plan, again string) error {
 	return RestoreFirst(failure.Advise(failure.Silent(err), again), plan.Restorable(), again)
 }
 
-// RestoreFirst advises bringing evacuated regions back before waiting for clusters that are silent: without both, the
-// database may have no quorum.
+// RestoreFirst advises restoring evacuated regions before waiting for unreachable clusters: without both, the database may have no
+// quorum.
 func RestoreFirst(err error, evacuated []string, then string) error {
 	if err == nil || len(evacuated) == 0 {
 		return err
@@ -123,8 +123,8 @@ func RestoreFirst(err error, evacuated []string, then string) error {
 	return failure.Advise(err, "end the evacuation with "+planner.BringBack(evacuated)+". Then "+then)
 }
 
-// CheckWithout refuses --without for regions that answer, and for those that the topology does not have. It drops a region that has
-// left since, so that the command which took it out can be given again.
+// CheckWithout rejects --exclude-region for reachable or unknown regions. It ignores a region that has since been removed, so that the
+// command that removed it can be re-run.
 func (w *Clusters) CheckWithout(observed []planner.Observation) error {
 	var problems *multierror.Error
 	answering := planner.Answering(observed)

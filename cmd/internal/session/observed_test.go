@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// If one region is evacuated and another one has fallen silent, the first advice is what can be done without waiting.
+// If one region is evacuated and another is unreachable, the hint starts with the action that needs no waiting.
 func TestEvacuatedRegionsAreRestoredFirst(t *testing.T) {
 	t.Parallel()
 	evacuated := planner.ClusterView{Name: "use1", Region: "us-east1", Reachable: true, Evacuated: true}
@@ -47,7 +47,7 @@ func TestEvacuatedRegionsAreRestoredFirst(t *testing.T) {
 	}
 }
 
-// If people have to finish something first, waiting for a silent cluster does not help.
+// Waiting for the cluster would not help.
 func TestSilenceIsNotBlamedForUnfinishedRestarts(t *testing.T) {
 	t.Parallel()
 	err := Runnable(&planner.Plan{
@@ -57,7 +57,7 @@ func TestSilenceIsNotBlamedForUnfinishedRestarts(t *testing.T) {
 	assert.ErrorContains(t, err, "refused: restart-unfinished")
 }
 
-// What was about other clusters is done, whoever is silent. The same command would do it once more.
+// A restart of reachable clusters is complete even if others are unreachable. Re-running it would restart them again.
 func TestNothingIsLeftOutOfWhatIsComplete(t *testing.T) {
 	t.Parallel()
 	plan := &planner.Plan{
@@ -69,7 +69,6 @@ func TestNothingIsLeftOutOfWhatIsComplete(t *testing.T) {
 	assert.Assert(t, LeftOut(plan) != nil)
 }
 
-// Whoever takes a deployment out of its clusters is not sent to the command that brings it back.
 func TestADestroyIsNotToldToApply(t *testing.T) {
 	t.Parallel()
 	err := Runnable(&planner.Plan{

@@ -12,7 +12,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Whatever a proposed topology names, looking at it asks no server and starts no git.
 func TestNobodyIsAskedForWhatATopologyNames(t *testing.T) {
 	const (
 		inline = "transformers:\n- |-\n  apiVersion: builtin\n  kind: PatchTransformer\n  metadata: {name: t}\n  target: {kind: " +

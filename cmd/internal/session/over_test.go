@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// aftermath is what one cluster shows of run "former".
+// aftermath is one cluster's record of the run "former".
 type aftermath struct {
 	silent, recorded bool
 	holder           string
@@ -35,9 +35,8 @@ func (a aftermath) observed(t *testing.T, cluster string) planner.Observation {
 	return out
 }
 
-// A run left its Lease in a region that was silent. From any machine the next run takes it at once, if most regions show
-// that the former one had the lock and gave it back. One region's word is not enough, and neither are Leases without a
-// record: a run that is beginning takes them one after the other.
+// A Lease left in an unreachable region is taken over immediately if a majority of regions show that its run held and released the lock.
+// One region is not enough, nor are Leases without a recorded run, because a starting run acquires them one by one.
 func TestLeaseOfARunThatIsOver(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{}
@@ -64,7 +63,7 @@ func TestLeaseOfARunThatIsOver(t *testing.T) {
 			if tries++; ended == "former" {
 				return nil
 			}
-			return &kube.Held{Cluster: "one", Holder: "former", Expires: time.Unix(int64(tries), 0)} // renewed since the last look
+			return &kube.Held{Cluster: "one", Holder: "former", Expires: time.Unix(int64(tries), 0)} // renewed since the last attempt
 		})
 		if taken := err == nil; taken != c.over {
 			t.Errorf("%s: the Lease was acquired immediately: %t (%v)", name, taken, err)

@@ -9,7 +9,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// askOwnSecrets finds out what a database of others needs to spread, of what only they can give it. It reads no Secret's content.
+// askOwnSecrets checks the Secrets, certificates and CronJobs that the user must provide for a multi-region expansion. It reads no
+// Secret's contents.
 func (w *Clusters) askOwnSecrets(ctx context.Context, observed []planner.Observation) {
 	in := w.Input(observed)
 	found := planner.OwnSecrets{Certificates: map[regions.ReplicaID]planner.OwnCertificate{}, Exist: map[string]map[string]bool{}}
@@ -51,7 +52,7 @@ func (w *Clusters) askOwnSecrets(ctx context.Context, observed []planner.Observa
 	w.Given.OwnSecrets = found
 }
 
-// hostNow returns the name under which the database knows a replica. While it spreads, only the replica's pod tells.
+// hostNow returns the host name by which the database knows a replica. During a multi-region expansion, it is read from the pod.
 func (w *Clusters) hostNow(ctx context.Context, id regions.ReplicaID) string {
 	if regions.Spreads(w.Topology) {
 		c, scope := w.at(id.Cluster)

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Rules returns the rules by which a status counts failures: with those ranges that are not known to be spread over the regions.
+// Rules returns the rules from which a status computes fault tolerance, including ranges that are not known to span the regions.
 func (w *Clusters) Rules(ctx context.Context, observed []planner.Observation) []regions.Replication {
 	in := w.Input(observed)
 	if hook := planner.PlacementAsks(in); hook != nil {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// changed translates a failed precondition and a denied request into the engine's errors for them.
+// changed translates a failed precondition and a denied request into the engine's errors.
 func changed(err error) error {
 	switch {
 	case errors.Is(err, kube.ErrChanged):
@@ -38,7 +38,6 @@ var (
 	_ rollout.Credentials  = credentialsPort{}
 )
 
-// at returns a cluster, and where the deployment is in it.
 func (w *Clusters) at(name string) (*kube.Cluster, kube.Scope) { return w.ByName[name], w.Scopes[name] }
 
 type observerPort struct{ w *Clusters }
@@ -108,10 +107,10 @@ func (p setsPort) Release(ctx context.Context, cluster, pool string, replicas in
 	return version, changed(err)
 }
 
-// PodsPort reaches the pods of the clusters.
+// PodsPort gives the engine access to pods.
 type PodsPort struct{ w *Clusters }
 
-// Delete deletes a pod, if it is still the one that was seen.
+// Delete deletes a pod, if its UID and resourceVersion still match.
 func (p PodsPort) Delete(ctx context.Context, cluster string, pod regions.PodState) error {
 	c, scope := p.w.at(cluster)
 	return changed(c.DeletePod(ctx, scope.Namespace, pod.ID.Pod(), pod.UID, pod.ResourceVersion))

@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CheckClusters refuses to install a deployment that the clusters cannot run, before anything changes. Once it is installed
-// everywhere they are not checked again, and a mere doubt does not stop an installation.
+// CheckClusters refuses to install a deployment that the clusters cannot run. It is skipped once every cluster has a StatefulSet.
+// Warnings do not block the installation.
 func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan, skip bool) error {
 	observed = planner.Staying(w.Input(observed)).Observed
 	installs := slices.ContainsFunc(observed, func(o planner.Observation) bool {
@@ -43,7 +43,7 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 			"fix the failed checks, then re-run the command. If a node autoscaler will add the missing nodes, pass --skip-preflight")
 	}
 	for _, f := range found {
-		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // nothing mends that later
+		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // this cannot be fixed after the installation
 			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.OneLine(f.Message), regions.OneLine(f.Hint))
 		}
 	}
@@ -60,7 +60,6 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 	return nil
 }
 
-// failures lists what failed, with what to do.
 func failures(why string, found []preflight.Finding) string {
 	var text strings.Builder
 	text.WriteString("refused: " + why + ":")
@@ -73,7 +72,7 @@ func failures(why string, found []preflight.Finding) string {
 	return text.String()
 }
 
-// PreflightSettings returns what the checks depend on.
+// PreflightSettings returns the topology settings that the preflight checks use.
 func (w *Clusters) PreflightSettings() preflight.Settings {
 	return preflight.Settings{
 		ZoneLabels: w.Topology.Spec.Locality.Zone == "podLabel", Flat: w.Topology.Spec.Network.Mode == "flat",
@@ -81,7 +80,7 @@ func (w *Clusters) PreflightSettings() preflight.Settings {
 	}
 }
 
-// Probe checks the network from inside the clusters, if that is asked for, and notes in each site what it found.
+// Probe checks the network from inside the clusters, if the options request it, and stores the results in sites.
 func (s *Session) Probe(
 	ctx context.Context, w *Clusters, o netcheck.Options, observed []planner.Observation, sites []preflight.Site,
 ) error {
@@ -99,7 +98,7 @@ func (s *Session) Probe(
 	return network.Check(ctx, o, observed, sites)
 }
 
-// Survey asks all clusters that answered what they offer, at once. If a mode is named, it also checks the rights that this needs.
+// Survey reads the resources of all reachable clusters in parallel. If mode is set, it also checks that mode's permissions.
 func (w *Clusters) Survey(ctx context.Context, mode access.Mode, observed []planner.Observation) ([]preflight.Site, error) {
 	var answered []planner.Observation
 	for _, o := range observed {
@@ -122,7 +121,7 @@ func (w *Clusters) Survey(ctx context.Context, mode access.Mode, observed []plan
 	return sites, ctx.Err()
 }
 
-// resources reads what a cluster offers, and the addresses of its Services if a name server inside it needs one.
+// resources includes the Service CIDR if an in-cluster DNS server needs an address from it.
 func (w *Clusters) resources(ctx context.Context, cluster regions.Cluster) (regions.ClusterResources, error) {
 	found, err := w.ByName[cluster.Name].ReadResources(ctx, cluster.Namespace, w.Now)
 	if err != nil || w.Topology.NameServerInCluster() == nil {

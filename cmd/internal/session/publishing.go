@@ -15,9 +15,9 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// publishing writes the names into the topology's primaries for as long as a run lasts, since the run's gate asks them, or
-// the servers that follow them. The returned text says so; it is empty if there are no primaries. The returned function
-// ends it. The names of leaving clusters that the plan does not touch go at once.
+// publishing publishes records to the topology's primary DNS servers until stop is called, because the run's DNS checks query them or
+// their secondaries. text names the servers, and is empty if there are none. The records of removed clusters that the plan does not touch
+// are deleted immediately.
 func (s *Session) publishing(
 	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan,
 ) (text string, end func() error, err error) {
@@ -49,7 +49,7 @@ func (s *Session) publishing(
 	return "this run also publishes DNS records to " + strings.Join(servers, ", ") + "\n", end, nil
 }
 
-// followedByRun returns the names that the clusters call for while the plan runs. Its server is not started yet.
+// followedByRun returns the source of the desired DNS records during a run. Its server is not started yet.
 func (w *Clusters) followedByRun(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*nameservers.Followed, error) {
 	out := plan.Untouched()
 	watched := slices.DeleteFunc(w.Names(), func(cluster string) bool { return slices.Contains(out, cluster) })
@@ -57,15 +57,14 @@ func (w *Clusters) followedByRun(ctx context.Context, observed []planner.Observa
 	if err != nil {
 		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
-	known := func() (<-chan struct{}, error) { return nil, nil } // a run decides where the seed names point
+	known := func() (<-chan struct{}, error) { return nil, nil } // the run itself assigns the seed DNS names
 	return &nameservers.Followed{Zone: w.Zone(), Server: server, SlotsKnown: known, Out: out, Retired: plan.Removed()}, nil
 }
 
-// lastWords is how long a run that has ended may take to write the names that changed last.
 const lastWords = 15 * time.Second
 
-// finish waits until all known names are written: PTR records follow the addresses that the run's gate has seen. It names
-// the servers that do not have them all in time, and what to do.
+// finish waits until all known records are published, since PTR records lag behind the addresses that the run has checked. On timeout it
+// prints the pending servers and a hint.
 func finish(ctx context.Context, writer *sync.Writer, out io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
@@ -81,7 +80,7 @@ func finish(ctx context.Context, writer *sync.Writer, out io.Writer) {
 	}
 }
 
-// unsettled waits until every server has all known names, and returns the servers that do not when ctx is done.
+// unsettled waits until every server has all known records. It returns the servers still pending when ctx is done.
 func unsettled(ctx context.Context, writer *sync.Writer) (left []string) {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()

@@ -19,7 +19,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// settledClusters call for one name, and nothing ever changes.
 type settledClusters struct{ wanted dns.Wanted }
 
 func (s settledClusters) Wanted([]string) (dns.Wanted, <-chan struct{}, error) {
@@ -28,7 +27,6 @@ func (s settledClusters) Wanted([]string) (dns.Wanted, <-chan struct{}, error) {
 
 func (settledClusters) Silent(context.Context) []string { return nil }
 
-// lazy is a zone that takes a while to be changed.
 type lazy struct {
 	*dnstest.Zone
 	takes time.Duration
@@ -43,7 +41,7 @@ func (l lazy) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]d
 	}
 }
 
-// TestRunFinishesItsNames: a run that ends waits for what is being written, says so if that takes long, and does not wait for ever.
+// A finishing run waits for pending DNS updates, prints a notice if they are slow, and eventually times out.
 func TestRunFinishesItsNames(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder
@@ -90,7 +88,7 @@ func TestRunFinishesItsNames(t *testing.T) {
 	golden.Assert(t, said.String(), "last-names.golden")
 }
 
-// The writer of a run is told which replicas end for good: their names go, however many they are. One that is replaced keeps its name.
+// The records of removed replicas are deleted, however many there are. A replaced replica keeps its name.
 func TestRunRetiresNames(t *testing.T) {
 	t.Parallel()
 	w, observed := withoutEurope(t)

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// askQuorum asks every replica that may be running whether the database has a quorum. It does so only if the plan depends
-// on that: too few replicas are ready, and some are missing.
+// askQuorum checks for quorum on every replica that may be running, if too few replicas are ready and some are missing.
 func (w *Clusters) askQuorum(ctx context.Context, in planner.Input) []answers.QuorumAnswer {
 	running := planner.AsksQuorum(in)
 	if len(running) == 0 || in.ReadOnly {
@@ -25,7 +24,7 @@ func (w *Clusters) askQuorum(ctx context.Context, in planner.Input) []answers.Qu
 	return w.database().Quorum(ctx, in.Commands().Hooks, running, w.output)
 }
 
-// output runs a command that changes nothing in a replica, for as long as its hook allows.
+// output runs a read-only command in a replica, with the hook's timeout.
 func (w *Clusters) output(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()

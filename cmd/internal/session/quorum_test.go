@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// podsOf is an API server that runs commands in pods, and nothing else. A pod without an answer lets nobody in.
+// podsOf returns an API server that supports only exec. Exec is forbidden in pods that are not in the map.
 func podsOf(t *testing.T, answers map[string]string) *httptest.Server {
 	t.Helper()
 	upgrader := websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io"}}
@@ -58,7 +58,7 @@ func podsOf(t *testing.T, answers map[string]string) *httptest.Server {
 	return server
 }
 
-// clustersAt are three clusters behind one API server.
+// clustersAt returns three clusters that share one API server.
 func clustersAt(t *testing.T, server *httptest.Server) *Clusters {
 	t.Helper()
 	config, kubeconfig := clientcmdapi.NewConfig(), filepath.Join(t.TempDir(), "kubeconfig")
@@ -95,7 +95,7 @@ spec:
 	}
 }
 
-// oneIsLeft is a database that has lost everything but its volumes in two clusters.
+// oneIsLeft returns observations in which two of three clusters have lost everything except their PVCs.
 func oneIsLeft() []planner.Observation {
 	left := regions.ClusterState{Cluster: "one", StatefulSets: []regions.StatefulSetState{{Name: "bank", Replicas: 3}}}
 	left.Record.Database.ClusterID = "known"
@@ -114,7 +114,7 @@ func oneIsLeft() []planner.Observation {
 	return observed
 }
 
-// Every replica that is left is asked separately, and one that cannot be asked gives no answer.
+// A replica that cannot be queried is reported as a problem.
 func TestDatabaseIsAskedForItsQuorum(t *testing.T) {
 	t.Parallel()
 	const none = "ERROR: query execution canceled due to statement timeout\nSQLSTATE: 57014"

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
-// ReadFile reads a whole file, and returns errors that are meant for people. The file may be a pipe or a terminal that
-// never sends anything: an interrupt ends the wait. A link out of a git work tree may lead only to the directories in also.
+// ReadFile reads a file and returns user-facing errors. The file may be a pipe or a terminal, so cancelling ctx aborts the read. A
+// symlink may leave its git work tree only for one of allowedDirs.
 func ReadFile(ctx context.Context, path string, also ...string) ([]byte, error) {
 	if err := ownLink(path, also); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func ReadFile(ctx context.Context, path string, also ...string) ([]byte, error) 
 	}
 }
 
-// ownLink refuses a file that is reached by a link out of a git work tree.
+// ownLink rejects a file that is reached through a symlink that leaves a git work tree.
 func ownLink(file string, also []string) error {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return nil // a pipe, such as /dev/stdin
@@ -62,7 +62,7 @@ func ownLink(file string, also []string) error {
 	return nil
 }
 
-// WritesOut refuses to write into a directory that is reached by a link out of a git work tree.
+// WritesOut rejects a directory that is reached through a symlink that leaves a git work tree.
 func WritesOut(dir string) error {
 	if err := border.Linked(dir, nil); err != nil {
 		return failure.Advise(failure.Invalid(err), "specify the directory's real path instead of the symlink")
@@ -70,8 +70,7 @@ func WritesOut(dir string) error {
 	return nil
 }
 
-// readBounded reads a file up to a size that no topology has. Parse has a limit of its own, a smaller one; this
-// keeps a device, whose size is 0, from filling the memory.
+// readBounded keeps a device file, whose size is 0, from exhausting memory. Parsing has its own, smaller limit.
 func readBounded(path string) ([]byte, error) {
 	const limit = 16 << 20
 	f, err := os.Open(path)

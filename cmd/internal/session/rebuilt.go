@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// checkRebuilt refuses --rebuilt for clusters that the topology does not have.
+// checkRebuilt rejects --rebuilt for clusters that are not in the topology.
 func (s *Session) checkRebuilt(d *Deployment) error {
 	names := d.Names()
 	for _, name := range slices.Sorted(maps.Keys(s.Given.Rebuilt)) {
@@ -22,15 +22,13 @@ func (s *Session) checkRebuilt(d *Deployment) error {
 	return nil
 }
 
-// Showing limits what the operator said with --rebuilt to the clusters that are shown now: if one is rebuilt once more, it
-// has to be said again.
+// Showing limits --rebuilt to the clusters as currently observed, so that another rebuild must be confirmed again.
 func (s *Session) Showing(w *Clusters, observed []planner.Observation) {
 	s.Given.Rebuilt = w.Input(observed).Shown()
 }
 
-// withoutEmpty returns the observations, in which a cluster counts as silent if an empty one answers in its place. An empty
-// cluster has nothing to say about the deployment, and nobody knows yet whether it was rebuilt or is the wrong one. The
-// others go on.
+// withoutEmpty treats a cluster as unreachable if its context points to an empty, different cluster. Whether that was rebuilt or is the
+// wrong cluster is not known yet, and it must not block the others.
 func (w *Clusters) withoutEmpty(observed []planner.Observation) []planner.Observation {
 	in := w.Input(observed)
 	in.Observed = planner.SetAside(in)

@@ -14,48 +14,48 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Recognised gives a long-running process outside the clusters access to them: at once to those that it saw when it began,
-// to the others as soon as they answer and are the ones on record. Without that check, a wrong context would be believed
-// where clusters share a certificate authority.
+// Recognised gives a long-running process outside the clusters access to those whose identity is verified. A cluster that was unreachable
+// at startup is added once it responds and matches its recorded UID. Without this check, a wrong context would go unnoticed where
+// clusters share a CA.
 type Recognised struct {
 	w       *Clusters
-	awaited map[string]*awaited // the clusters that were silent
+	awaited map[string]*awaited // the clusters that were unreachable at startup
 
-	mu    gosync.Mutex          // guards what follows, and each of awaited
-	known []planner.Observation // of the clusters that are recognised
+	mu    gosync.Mutex // guards verified and the values of pending
+	known []planner.Observation
 }
 
-// awaited is a cluster that was silent when the process began.
+// awaited is a cluster that was unreachable at startup.
 type awaited struct {
-	why        error         // why it is not watched; nil: it is recognised
-	silent     bool          // it did not answer when it was last asked
-	answers    time.Time     // since when it has answered without a record that tells whether it is the right one; zero: it has not
-	recognised chan struct{} // closed once it is recognised
+	why        error         // why it is not watched; nil once it is verified
+	silent     bool          // at the last attempt
+	answers    time.Time     // zero while it is unreachable
+	recognised chan struct{} // closed once it is verified
 }
 
-// standingPatience is how long a long-running process waits for a cluster before it begins without it. Until then it
-// answers no questions and writes no names, and a cluster that is cut off may swallow every packet.
+// standingPatience is how long a long-running process waits for a cluster before starting without it. The process serves and publishes no
+// DNS records until then, and a partitioned cluster may drop all packets.
 const standingPatience = 5 * time.Second
 
-// Recognise looks at the clusters for a long-running process, and fails if one of them is a wrong one. Silent clusters are
-// followed as well, once they answer and are recognised.
+// Recognise observes the clusters for a long-running process, and fails if a context points to the wrong cluster. Unreachable clusters
+// can be verified later.
 func (w *Clusters) Recognise(ctx context.Context) ([]planner.Observation, *Recognised, error) {
 	w.Patience = standingPatience
-	SeeLeavers(w) // members keep their names until they have left
+	SeeLeavers(w) // members keep their DNS records until they are removed
 	observed, err := w.Observe(ctx, false)
 	w.leavers.sought = false
 	if err != nil {
 		return nil, nil, err
 	}
-	observed = w.withoutEmpty(observed) // a rebuilt cluster does not stop a name server from working
+	observed = w.withoutEmpty(observed) // a rebuilt cluster must not stop a DNS server
 	if err := w.WrongClusters(observed); err != nil {
 		return nil, nil, err
 	}
-	w.Patience = 0 // from now on nobody waits for them
+	w.Patience = 0 // later observations block nothing
 	return observed, w.recognise(observed), nil
 }
 
-// recognise begins with the clusters that were observed, none of which is a wrong one.
+// recognise expects observations that have passed the identity check.
 func (w *Clusters) recognise(observed []planner.Observation) *Recognised {
 	r := &Recognised{w: w, awaited: map[string]*awaited{}}
 	for _, o := range observed {
@@ -68,7 +68,7 @@ func (w *Clusters) recognise(observed []planner.Observation) *Recognised {
 	return r
 }
 
-// Way returns the way into a cluster, which is open once the cluster is recognised.
+// Way returns a connector that succeeds once the cluster is verified.
 func (r *Recognised) Way(name string) nameservers.Way {
 	return func() (nameservers.NameSource, <-chan struct{}, error) {
 		r.mu.Lock()
@@ -80,14 +80,14 @@ func (r *Recognised) Way(name string) nameservers.Way {
 	}
 }
 
-// Only makes a server watch no clusters but recognised ones.
+// Only makes a DNS server watch only verified clusters.
 func (r *Recognised) Only(c *serve.Config) {
 	for i, s := range c.Sources {
 		c.Sources[i].Client, c.Sources[i].Connector = nil, r.Way(s.Cluster)
 	}
 }
 
-// Follow looks at the clusters that were silent, each again and again until it is recognised.
+// Follow polls each cluster that was unreachable until it is verified.
 func (r *Recognised) Follow(ctx context.Context) {
 	var group gosync.WaitGroup
 	for name := range r.awaited {
@@ -116,19 +116,17 @@ func (r *Recognised) await(ctx context.Context, name string) {
 	}
 }
 
-// silentTimeout is how long a cluster that may have fallen silent has to answer.
+// silentTimeout limits requests to a cluster that may be unreachable.
 const silentTimeout = 3 * time.Second
 
-// awaitedAgain is how soon a cluster that is not recognised is looked at again.
 const awaitedAgain = 2 * time.Second
 
-// recordPatience is how long a cluster that comes back without a record waits for another one to answer with one: the time
-// that clusters have at the beginning, and the pause before each is asked again.
+// recordPatience is how long a cluster that returns without a state ConfigMap waits for another cluster to provide one.
 const recordPatience = standingPatience + awaitedAgain
 
-// judge returns why a cluster is not recognised; nil if it is from now on. As at the beginning, a cluster that contradicts
-// the recognised ones is not part of the deployment. As long as no record was read, another silent cluster may have it, and
-// gets time to answer too. If quorate did not apply the overlays, no cluster has one.
+// judge marks a cluster as verified, or returns why it is not. A cluster that contradicts the verified ones is rejected. If no state
+// ConfigMap has been read, it allows a grace period for an unreachable cluster that may have one. No cluster has one if quorate did not
+// apply the overlays.
 func (r *Recognised) judge(o planner.Observation) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -159,7 +157,7 @@ func (r *Recognised) judge(o planner.Observation) error {
 	return nil
 }
 
-// silence returns the error of the clusters that have not answered yet. The caller must have locked mu.
+// silence names the clusters that are still unreachable. The caller must hold mu.
 func (r *Recognised) silence() error {
 	var silent []planner.Observation
 	for name, a := range r.awaited {
@@ -171,8 +169,7 @@ func (r *Recognised) silence() error {
 	return Silence(silent)
 }
 
-// hearAgain reads the records of the recognised clusters again: as soon as an operator has said that a cluster was rebuilt,
-// they say so too. Most of them must.
+// hearAgain re-reads the state of the verified clusters, a majority of which must record that the user confirmed a rebuilt cluster.
 func (r *Recognised) hearAgain(ctx context.Context) {
 	r.mu.Lock()
 	known := slices.Clone(r.known)

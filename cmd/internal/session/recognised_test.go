@@ -9,9 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestBackWithoutRecord: overlays that others applied leave no record anywhere. A cluster that comes back is watched even
-// if another one stays away, as a process that began now would do. It is not watched at once, since the other one may have
-// a record, and never if its context leads to another cluster.
+// Overlays applied by other tools leave no state ConfigMap. A returning cluster is watched even if another stays unreachable, but only
+// after a grace period, and never if its context points to the wrong cluster.
 func TestBackWithoutRecord(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "shop"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "shop.db.example.com"},
@@ -31,7 +30,7 @@ func TestBackWithoutRecord(t *testing.T) {
 	}
 	for what, test := range map[string]struct {
 		a, b    planner.Observation
-		c       *planner.Observation // as it comes back after b; nil: it does not
+		c       *planner.Observation // its observation after b returns, or nil if it stays unreachable
 		watched bool
 	}{
 		"the correct cluster":                    {at("a", "uid-a", nil), at("b", "uid-b", nil), nil, true},

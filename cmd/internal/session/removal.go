@@ -33,7 +33,7 @@ func (p removalPort) Terminating(ctx context.Context, cluster string, ref region
 	return p.w.ByName[cluster].Terminating(ctx, ref)
 }
 
-// awaitDeleted waits until none of the objects is terminating, for deletions that no step of a plan lists.
+// awaitDeleted waits until none of the objects is terminating. It is for deletions that are not steps of a plan.
 func (w *Clusters) awaitDeleted(ctx context.Context, cluster string, refs ...regions.ObjectRef) error {
 	timeout := w.Topology.Spec.Rollout.TimeoutDuration()
 	for _, ref := range refs {

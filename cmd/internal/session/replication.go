@@ -11,37 +11,36 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// replication is what the database says about its voters. The first cluster that shows a replica that is up is asked; if
-// that gives no answer, the next one is.
+// replication caches the database's replication rules. The first cluster with a ready replica is queried, and the next one if that fails.
 type replication struct {
 	mu    sync.Mutex
 	rules []regions.Replication
-	at    time.Time // when the first question was asked that led to the rules, or to none
+	at    time.Time // the time of the first attempt, successful or not
 }
 
-// due tells whether to ask now. A database that does not answer in one cluster is not waited for in each of the others.
+// due reports whether to query now. After a timeout in one cluster, the other clusters are not tried.
 func (r *replication) due(now time.Time) bool {
 	age := now.Sub(r.at)
 	return age >= replicationAge || r.rules == nil && age < askingPatience
 }
 
-// replicationAge is how long an answer, or the lack of one, counts for a command that keeps looking.
+// replicationAge also applies to failed queries.
 const replicationAge = time.Minute
 
-// askingPatience is how long a plan waits for an answer: a database without a quorum gives none.
+// askingPatience is needed because a database without quorum never responds.
 const askingPatience = dbclient.PlanningTimeout
 
-// CountVoters makes a look ask the database how many voters its data has.
+// CountVoters makes every observation query the database's replication factor.
 func CountVoters(w *Clusters) { w.countsVoters = true }
 
-// Replication returns the database's own rules for how many voters its data has; none if it did not say.
+// Replication returns the replication rules that the database reported, if any.
 func (w *Clusters) Replication() []regions.Replication {
 	w.replication.mu.Lock()
 	defer w.replication.mu.Unlock()
 	return w.replication.rules
 }
 
-// askReplication asks a replica of a cluster. Without the right to run a command in it, or without an answer, the topology's number counts.
+// askReplication queries one replica of a cluster. On failure, the topology's voter count applies.
 func (w *Clusters) askReplication(ctx context.Context, state regions.ClusterState) {
 	hooks := w.Input([]planner.Observation{{Cluster: state.Cluster, State: state}}).Commands().Hooks
 	pod, found := w.database().ReadyPod(state)

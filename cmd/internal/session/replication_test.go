@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestSilentDatabaseIsWaitedForOnce: a plan does not wait in every cluster for a database that answers in none.
 func TestSilentDatabaseIsWaitedForOnce(t *testing.T) {
 	t.Parallel()
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AskStorage asks the clusters whose volumes would change what they allow, all at once (planner.Input.Offers). It asks nothing if only
-// reading is allowed: a dry run is a write.
+// AskStorage checks in parallel which of the planned volume changes the clusters allow. It does nothing in read-only mode, because dry
+// runs need write permissions.
 func (w *Clusters) AskStorage(ctx context.Context, observed []planner.Observation) {
 	if w.Given.ReadOnly {
 		return

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// FindRetainedVolumes adds the retained PVs that no kept PVC accounts for to the observations (regions.ClusterState.Retained). A cluster
-// in which that fails counts as unreachable.
+// FindRetainedVolumes adds the retained PVs that have no retained PVC to the observations. A cluster in which that fails counts as
+// unreachable.
 func (w *Clusters) FindRetainedVolumes(ctx context.Context, observed []planner.Observation) {
 	var group sync.WaitGroup
 	for i, o := range observed {
@@ -34,7 +34,7 @@ func (w *Clusters) FindRetainedVolumes(ctx context.Context, observed []planner.O
 type RemovedVolumes struct {
 	Cluster regions.RemovedCluster
 	Disks   []regions.KeptDisk
-	// Unchecked says why the cluster was not read. Disks are then those recorded at its removal.
+	// Unchecked is why the cluster was not read. Disks then lists the PVs recorded at its removal.
 	Unchecked error
 }
 

@@ -12,17 +12,16 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Revoked is what became of one cluster's credentials in another one.
+// Revoked is the result of revoking a DNS server's credentials in one cluster.
 type Revoked struct {
-	Cluster string // in which they were valid
-	// Ended: the ServiceAccount that only this name server uses existed, and was deleted, which ends all of its tokens.
+	Cluster string // where the credentials were valid
+	// Ended means that the DNS server's own ServiceAccount existed, so deleting it invalidates all its tokens.
 	Ended bool
 	Err   error
 }
 
-// Revoke ends the credentials that the name server of one cluster has in the others that answered. It may be repeated. The
-// account that all clusters once shared is made anew, since that name server may have a token of it as well. Other name
-// servers with a token of it are then due a new one.
+// Revoke revokes the credentials of owner's DNS server in the other reachable clusters. It is idempotent. It also recreates the legacy
+// shared ServiceAccount, for which that server may hold a token; other servers that use it then need new tokens.
 func (w *Clusters) Revoke(ctx context.Context, owner string, states []regions.ClusterState) []Revoked {
 	states = slices.DeleteFunc(slices.Clone(states), func(s regions.ClusterState) bool { return s.Cluster == owner })
 	out := make([]Revoked, len(states))

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Site returns what decides which rights are needed in a cluster, as far as the files tell.
+// Site returns the offline facts that determine which permissions are needed in a cluster.
 func (d *Deployment) Site(c regions.Cluster) access.Site {
 	hooks := d.Profile.Hooks
 	inside := d.Topology.NameServerInCluster() != nil
@@ -35,10 +35,9 @@ func (d *Deployment) Site(c regions.Cluster) access.Site {
 	}
 }
 
-// seen adds what was seen in the cluster.
 func seen(site access.Site, o planner.Observation) access.Site {
 	if o.Unreachable != "" {
-		return site // with its namespace and record unknown, the most is needed; a name server may know better
+		return site // with its namespace and state unknown, assume that all permissions are needed
 	}
 	site.CreatesNamespace = !o.State.NamespaceExists
 	site.Recorded = o.State.Record.Exists
@@ -46,9 +45,8 @@ func seen(site access.Site, o planner.Observation) access.Site {
 	return site
 }
 
-// missingRights asks all clusters at once whether these credentials have the rights that a plan needs, and names all that
-// are missing in one error, with the command that prints them. It does not report clusters that do not answer: observing
-// them does.
+// missingRights checks in parallel that the user has the permissions that a plan needs, and lists all missing ones in one error. It
+// ignores unreachable clusters, which the observation reports.
 func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observed []planner.Observation) error {
 	modes := []access.Mode{access.Mode(plan.Rights()), access.Volumes, access.Resize}
 	missing := make([]map[access.Mode][]access.Need, len(observed))
@@ -56,7 +54,7 @@ func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observ
 	for i, o := range observed {
 		cluster, _ := w.Topology.ClusterByName(o.Cluster)
 		if cluster.Leaves && (o.Unreachable != "" || o.State.Empty()) {
-			continue // nothing is done there
+			continue // the plan does nothing there
 		}
 		group.Go(func() {
 			site := seen(w.Site(cluster), o)
@@ -84,10 +82,10 @@ func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observ
 	return problems.ErrorOrNil()
 }
 
-// lackingIn asks a cluster which of these rights the credentials lack; none if it does not say.
+// lackingIn returns nil if the cluster does not respond.
 func (w *Clusters) lackingIn(ctx context.Context, o planner.Observation, needs []access.Need) []regions.Right {
 	known := o.Unreachable != ""
-	if known { // it may have refused an answer, or be silent: that is not waited for again
+	if known { // the observation was forbidden or timed out, so do not wait long again
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, silentTimeout)
 		defer cancel()
@@ -96,13 +94,13 @@ func (w *Clusters) lackingIn(ctx context.Context, o planner.Observation, needs [
 	if err == nil {
 		return lacking
 	}
-	if _, silent := errors.AsType[*kube.Unreachable](err); !silent && !known { // otherwise the observation says so already
+	if _, silent := errors.AsType[*kube.Unreachable](err); !silent && !known { // otherwise the observation already reports it
 		w.Log.WarnContext(ctx, "could not check the permissions of these credentials", "cluster", o.Cluster, "err", err)
 	}
 	return nil
 }
 
-// lackingError names the missing rights of one cluster, the verbs of an object together.
+// lackingError lists one cluster's missing permissions, with the verbs grouped by resource.
 func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access.Need) error {
 	var order []string
 	verbs := map[string][]string{}
@@ -130,7 +128,7 @@ func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access
 		cluster, mode, text.String(), mode, cluster, file)
 }
 
-// CheckRights refuses to run a plan for which rights are missing, before anything changes.
+// CheckRights refuses a plan, before any change, if permissions are missing.
 func (s *Session) CheckRights(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
 	if plan.Empty() && len(plan.Unreachable()) == 0 {
 		return nil
@@ -142,10 +140,10 @@ func (s *Session) CheckRights(ctx context.Context, w *Clusters, observed []plann
 	return ctx.Err()
 }
 
-// NoteMissingRights says which rights these credentials lack to apply a plan. That is no failure: somebody else may apply it.
+// NoteMissingRights prints the permissions that the user lacks to apply a plan. That is not an error, because another user may apply it.
 func (s *Session) NoteMissingRights(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
 	if w.Given.ReadOnly || plan.Empty() && len(plan.Unreachable()) == 0 {
-		return nil // a review is a POST
+		return nil // an access review is a POST
 	}
 	if err := w.missingRights(ctx, plan, observed); err != nil {
 		fmt.Fprintf(s.Narration, "note: these credentials are not sufficient to apply this plan: %v\n", err)

@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/planner/access"
 )
 
-// TestFormerRolesSuffice: nobody needs new rights for what could be done before. testdata/rights has the roles of cluster
-// use1 as they were printed at commit 15f7125, for the topologies beside them.
+// Existing operations must not need new permissions. testdata/rights has the roles of cluster use1 as printed at commit 15f7125.
 func TestFormerRolesSuffice(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"builtin", "cert-manager"} {
@@ -27,7 +26,7 @@ func TestFormerRolesSuffice(t *testing.T) {
 		printed, err := os.ReadFile(filepath.Join("testdata", "rights", name+".roles.yaml"))
 		assert.NilError(t, err)
 		modes := strings.Split(string(printed), "# mode ")[1:]
-		assert.Equal(t, len(modes), len(access.Modes())-3) // sql, volumes and resize have come since
+		assert.Equal(t, len(modes), len(access.Modes())-3) // sql, volumes and resize were added later
 		for _, text := range modes {
 			mode, documents, _ := strings.Cut(text, "\n")
 			rules := rulesIn(t, documents)
@@ -48,7 +47,7 @@ func recorded(site access.Site) access.Site {
 	return site
 }
 
-// rulesIn returns the rules of the printed roles by namespace; empty: of the whole cluster.
+// rulesIn returns the rules by namespace, with the cluster-wide rules under "".
 func rulesIn(t *testing.T, documents string) map[string][]rbacv1.PolicyRule {
 	t.Helper()
 	out := map[string][]rbacv1.PolicyRule{}
@@ -68,7 +67,6 @@ func granted(rules map[string][]rbacv1.PolicyRule, need access.Need) bool {
 	})
 }
 
-// The rights that each kind of step needs are those of a mode that can be printed and granted.
 func TestRightsOfStepsAreModes(t *testing.T) {
 	t.Parallel()
 	for _, kind := range planner.AllTraits() {

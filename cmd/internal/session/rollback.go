@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Back looks at the deployment as an earlier run wanted it, from which a rollback is planned. If run is empty, it is the
-// latest one that ended well and wanted other StatefulSets or numbers of replicas than the present ones. If too few clusters
-// know of the run, doubted is asked before anything is done with it.
+// Back observes the clusters against an earlier run's topology. If run is empty, it picks the latest successful run with different
+// StatefulSets or replica counts. If only a minority of clusters recorded the run, it calls confirmMinorityRun first.
 func (s *Session) Back(
 	ctx context.Context, run string, doubted func(regions.WayBack) error,
 ) (*Clusters, []planner.Observation, regions.WayBack, error) {
@@ -46,8 +45,7 @@ func (s *Session) Back(
 	return back, observed, way, err
 }
 
-// former builds the deployment that an earlier run wanted. The files that its topology names are today's, and so are the
-// contexts of the clusters.
+// former builds an earlier run's topology with the current referenced files and kubeconfig contexts.
 func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error) {
 	text, err := now.whole(way)
 	if err != nil {
@@ -78,14 +76,14 @@ func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error
 		return nil, fmt.Errorf("cannot load the topology of run %s: %w", way.To.ID, err)
 	}
 	d.Resized = resized(read.Topology, regions.Staying(now.Topology))
-	d.contexts = map[string]string{} // a cluster that was added since leaves
+	d.contexts = map[string]string{} // clusters added since that run are removed
 	for _, c := range now.Topology.OrderedClusters() {
 		d.contexts[c.Name] = c.Context
 	}
 	return d, nil
 }
 
-// resized returns the numbers of replicas that a former topology has otherwise than the present one, as `quorate scale` takes them.
+// resized returns the previous replica counts that differ from the current ones, in the syntax of `quorate scale`.
 func resized(former, now *regions.Topology) []string {
 	var out []string
 	present := regions.SizesOf(now)
@@ -98,7 +96,6 @@ func resized(former, now *regions.Topology) []string {
 	return out
 }
 
-// namesFiles tells whether the manifests depend on files beside the topology.
 func namesFiles(t *regions.Topology) bool {
 	named := t.Spec.Base != "" || strings.HasPrefix(t.Spec.Profile, ".")
 	named = named || additionFiles(t.Spec.Components, t.Spec.Patches)
@@ -117,7 +114,7 @@ func additionFiles(components []string, patches []regions.Patch) bool {
 	return len(components) > 0
 }
 
-// TopologyOf returns the topology file of an earlier run, without its comments.
+// TopologyOf returns the topology file of an earlier run, without comments.
 func (s *Session) TopologyOf(ctx context.Context, run string) (string, error) {
 	w, observed, err := s.Look(ctx, false)
 	if err == nil {

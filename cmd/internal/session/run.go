@@ -18,20 +18,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// leaseTTL is how long a dead run keeps others out; it is renewed three times as often.
+// leaseTTL is how long a crashed run blocks other runs. A Lease is renewed three times per TTL.
 const leaseTTL = 30 * time.Second
 
-// Audience hears how a run goes.
+// Audience receives the events of a run.
 type Audience interface {
 	Event(e rollout.Event)
-	// End is told how the run ended.
+	// End receives the run's result.
 	End(err error)
-	// Close is called in any case.
+	// Close is always called.
 	Close()
 }
 
-// RunPlan runs a plan: it gives the engine its ports and its journal. begins returns the audience that hears of the run; it
-// gets lines that say where the journal is and who answers names.
+// RunPlan connects the engine to the clusters and the journal, and runs a plan. newListener receives a banner that names the journal and
+// the DNS servers.
 func (s *Session) RunPlan(
 	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan, begins func(lines string) Audience,
 ) (err error) {
@@ -86,7 +86,7 @@ func (s *Session) RunPlan(
 	return err
 }
 
-// wants returns who runs which command and, unless the run is about something else, the topology that it works towards.
+// wants returns the run's history entry and, except for maintenance runs, the topology that it applies.
 func (s *Session) wants(w *Clusters, plan *planner.Plan) (by regions.RunRecord, topology string, err error) {
 	if w.Aside {
 		return s.runner(), "", nil
@@ -106,8 +106,7 @@ func (s *Session) wants(w *Clusters, plan *planner.Plan) (by regions.RunRecord, 
 	return by, topology, nil
 }
 
-// interruptible turns the first interrupt into a stop after the current step and
-// the second into an abort, for as long as a plan runs.
+// interruptible makes the first interrupt stop the run after the current step, and the second abort it.
 func (s *Session) interruptible(ctx context.Context) (context.Context, <-chan struct{}, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := make(chan struct{})
@@ -125,7 +124,7 @@ func (s *Session) interruptible(ctx context.Context) (context.Context, <-chan st
 	return ctx, stop, func() { s.Interrupts.take(before); cancel(nil) }
 }
 
-// RunID is unique and sorts by time.
+// RunID returns a unique ID that sorts by time.
 func (s *Session) RunID() (string, error) {
 	suffix := make([]byte, 3)
 	if _, err := io.ReadFull(s.Random, suffix); err != nil {
@@ -134,7 +133,7 @@ func (s *Session) RunID() (string, error) {
 	return s.Now().UTC().Format("20060102T150405Z") + "-" + hex.EncodeToString(suffix), nil
 }
 
-// openJournal makes the run's file and its directory durable before anything runs.
+// openJournal creates the run's journal file and syncs its parent directories.
 func (s *Session) openJournal(deployment, run string) (*os.File, error) {
 	state, err := s.journals()
 	if err != nil {
@@ -154,7 +153,7 @@ func (s *Session) openJournal(deployment, run string) (*os.File, error) {
 	return file, nil
 }
 
-// holder describes this process to people who see its Leases: which command it is, where it runs and since when.
+// holder describes this process in its Leases: the command, host, PID and start time.
 func (s *Session) holder() string {
 	host, err := os.Hostname()
 	if err != nil {
@@ -163,7 +162,6 @@ func (s *Session) holder() string {
 	return fmt.Sprintf("%s on %s (process %d) since %s", s.Command, host, os.Getpid(), s.Now().UTC().Format(time.RFC3339))
 }
 
-// journals returns the directory of the runs' journals.
 func (s *Session) journals() (string, error) {
 	if dir := s.StateDir; dir != "" {
 		return dir, nil

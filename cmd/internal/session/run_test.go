@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// Those who find the lock taken can read who has it, and since when.
 func TestHolder(t *testing.T) {
 	s := &Session{Command: "quorate scale", Now: func() time.Time { return time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC) }}
 	if got := s.holder(); !strings.HasPrefix(got, "quorate scale on ") || !strings.HasSuffix(got, "since 2026-01-02T03:04:05Z") {
@@ -14,7 +13,6 @@ func TestHolder(t *testing.T) {
 	}
 }
 
-// The record of a run names a person and a machine, and has no arguments of the command.
 func TestRunner(t *testing.T) {
 	s := &Session{Command: "quorate scale", Version: "v1", Env: func(string) string { return "ana" }}
 	run := s.runner()

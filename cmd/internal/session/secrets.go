@@ -2,13 +2,12 @@ package session
 
 import "quorate.dev/quorate/regions"
 
-// NotifyVariable is the environment variable with the address of a webhook.
+// NotifyVariable is the environment variable that holds the webhook URL.
 const NotifyVariable = "QUORATE_NOTIFY_URL"
 
-// secretVariables returns all variables from which quorate may take a secret for this topology.
 func secretVariables(t *regions.Topology) []string { return append(keyVariables(t), NotifyVariable) }
 
-// keyVariables returns the variables of TSIG keys: those that the documentation names, and those that the topology names.
+// keyVariables returns the default variables and those that the topology names.
 func keyVariables(t *regions.Topology) []string {
 	out := []string{"QUORATE_TSIG_KEY", "QUORATE_TRANSFER_KEY"}
 	for _, p := range t.Spec.DNS.Publish {

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The program that a topology names is run for those who run the plan, and only named to those who look.
+// Read-only commands only print the name of the program.
 func TestBackupCommandIsNotRun(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -30,8 +30,8 @@ func TestBackupCommandIsNotRun(t *testing.T) {
 	assert.DeepEqual(t, w.Given.Backup, planner.Backup{Asked: true, Ended: time.Unix(1772420400, 0)})
 }
 
-// Programs of others get the environment, such as the keys of a cloud, but none of quorate's own secrets. The program that
-// notifies others gets the address of the webhook.
+// External programs inherit the environment, such as cloud credentials, without quorate's own secrets. Only the notification command
+// receives the webhook URL.
 func TestProgramsGetNoSecrets(t *testing.T) {
 	dir := t.TempDir()
 	subprocess.Program(t, filepath.Join(dir, "notes"),

@@ -1,6 +1,7 @@
-// Package session does what every command of the command line does: it reads the topology, connects to its clusters, looks
-// at them, and runs a plan. Commands keep their flags, words and exit codes. Code for a single subject has a package of its
-// own beside this one, and gets what it has to know as a small value.
+// Package session implements what all commands share: it loads the topology, connects to its clusters, observes them and runs plans.
+// Flags, messages and exit codes belong to the commands.
+//
+// Start with [Session.Look] in observed.go and [Session.RunPlan] in run.go. port.go adapts the Kubernetes clients to the engine.
 package session
 
 import (
@@ -11,14 +12,14 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Session is one invocation: where its files are, and its doors to the world.
+// Session holds the settings and the external dependencies of one invocation.
 type Session struct {
-	File       string   // the topology
-	AlsoRead   []string // directories out of the git work tree in which files that the topology names may lie
-	Kubeconfig string   // empty: as kubectl finds it
-	StateDir   string   // of run journals; empty: as the XDG specification has it
-	Command    string   // as it was called, such as quorate apply; others see it while it has the lock
-	Version    string   // of quorate
+	File       string   // the topology file
+	AlsoRead   []string // directories outside the git work tree that may hold referenced files
+	Kubeconfig string   // empty means kubectl's default
+	StateDir   string   // for run journals; empty means the XDG state directory
+	Command    string   // such as "quorate apply"; shown to others while the run holds the lock
+	Version    string   // quorate's version
 	Narration  io.Writer
 	Log        *slog.Logger
 	Env        func(string) string
@@ -26,11 +27,11 @@ type Session struct {
 	Random     io.Reader
 	Interrupts *Interrupts
 	Notify     Notify
-	// DryRun: Pause, Approve and Unlock find out what they would write, and where, and write nothing.
+	// DryRun makes Pause, Approve and Unlock report what they would write, without writing.
 	DryRun bool
-	// Given is the part of a plan's input that the command line says.
+	// Given is the part of a plan's input that comes from the command line.
 	Given planner.Input
 }
 
-// Clock tells the time.
+// Clock returns the current time.
 type Clock = func() time.Time

@@ -10,8 +10,8 @@ import (
 // execFunc runs a command in a container.
 type execFunc func(context.Context, kube.ExecRequest) (kube.ExecResult, error)
 
-// unshadowed runs a command of a profile, and again without each flag that the client refuses because the container has a variable for it.
-// Such a refusal comes before the client does anything. It also returns the flags that were left out.
+// unshadowed runs a profile's command, and retries without each flag that the client rejects because the container sets the matching
+// environment variable. The client rejects such flags before doing anything. It also returns the dropped flags.
 func unshadowed(ctx context.Context, exec execFunc, s *kustomize.Shadowing, request kube.ExecRequest) (kube.ExecResult, []string, error) {
 	var left []string
 	for {
@@ -28,7 +28,7 @@ func unshadowed(ctx context.Context, exec execFunc, s *kustomize.Shadowing, requ
 	}
 }
 
-// unshadowedClient takes those flags out of the client's command. What it prints goes to people, so a command that only reads tries first.
+// unshadowedClient finds the shadowed flags with a read-only command first, because the client's output goes straight to the user.
 func unshadowedClient(ctx context.Context, exec execFunc, p kustomize.Profile, host string, request kube.ExecRequest) []string {
 	argv, hook := request.Argv, p.Hooks.ClusterID
 	if p.Shadowing == nil || hook == nil {
@@ -37,7 +37,7 @@ func unshadowedClient(ctx context.Context, exec execFunc, p kustomize.Profile, h
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
 	request.Argv = hook.Command(host, p.SeedPort)
-	_, left, _ := unshadowed(ctx, exec, p.Shadowing, request) // the client itself will say what is wrong
+	_, left, _ := unshadowed(ctx, exec, p.Shadowing, request) // the client itself reports any error
 	for _, flag := range left {
 		argv, _ = p.Shadowing.Without(argv, flag)
 	}

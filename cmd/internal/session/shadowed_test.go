@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// etcdctlWith refuses flags for which there are variables in the words of v3.6.16, and otherwise prints its arguments.
+// etcdctlWith rejects flags that the variables shadow, with the message of v3.6.16. Otherwise it prints its arguments.
 func etcdctlWith(variables ...string) execFunc {
 	return func(_ context.Context, r kube.ExecRequest) (kube.ExecResult, error) {
 		for _, arg := range r.Argv {

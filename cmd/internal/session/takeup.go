@@ -6,9 +6,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// recallFormer is for pods that run without a StatefulSet, and without the ControllerRevision that would tell from which
-// template they were made: the topology of the latest run tells it too. If that is no longer on record, or the files that
-// it names have changed, it stays unknown.
+// recallFormer rebuilds the pod templates of orphaned pods that have no ControllerRevision, from the latest run's topology. They stay
+// unknown if that topology is no longer recorded or its referenced files have changed.
 func (s *Session) recallFormer(ctx context.Context, w *Clusters, observed []planner.Observation) {
 	if !planner.NeedsFormer(w.Input(observed)) {
 		return
@@ -25,6 +24,6 @@ func (s *Session) recallFormer(ctx context.Context, w *Clusters, observed []plan
 	}
 	in := w.Input(observed)
 	in.Desired = d.Desired
-	planner.MarkTrust(in) // marked as the templates that are wanted now
+	planner.MarkTrust(in) // mark them like the desired templates
 	w.Given.Former, w.Given.FormerUntried = planner.TemplatesOf(d.Desired), !way.To.Worked()
 }

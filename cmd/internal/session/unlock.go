@@ -13,14 +13,13 @@ import (
 )
 
 const (
-	// renewedWithin is how soon a run that is alive renews its Leases, and a little more.
+	// renewedWithin is slightly longer than a live run's renewal interval.
 	renewedWithin = leaseTTL/3 + 2*time.Second
-	// unlockLooks is how often clusters are looked at meanwhile.
-	unlockLooks = 3 * time.Second
+	unlockLooks   = 3 * time.Second
 )
 
-// Unlock frees the Leases of a dead run, so that another one need not wait until they expire, and returns the clusters
-// where it did, or would. A run that renews them meanwhile is alive, and is left alone: it would go on writing for a while.
+// Unlock releases the Leases of a crashed run and returns the affected clusters. It fails if the run renews them meanwhile, because a
+// live run would keep writing for a while.
 func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, err error) {
 	w, observed, err := s.Look(ctx, false)
 	if err != nil {
@@ -56,7 +55,6 @@ func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, er
 	return clusters, errors.Join(err, Silence(observed))
 }
 
-// lockedBy returns the clusters whose Lease a run has.
 func lockedBy(observed []planner.Observation, run string) []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, state := range planner.States(observed) {
@@ -67,7 +65,6 @@ func lockedBy(observed []planner.Observation, run string) []regions.ClusterState
 	return out
 }
 
-// unrenewed fails as soon as one of the Leases is renewed.
 func (w *Clusters) unrenewed(ctx context.Context, locked []regions.ClusterState, run string) error {
 	before := map[string]time.Time{}
 	for _, state := range locked {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AskVolumeRights finds out in which of these clusters disks cannot be kept under other names (planner.Input.VolumesDenied). A cluster
-// that does not say is not among them: a plan never leaves claims for want of an answer.
+// AskVolumeRights finds the clusters in which the user may not retain volumes under new PVC names. A failed check does not count as a
+// denial, so it never makes a plan leave PVCs in place.
 func (w *Clusters) AskVolumeRights(ctx context.Context, clusters []string) {
 	denied := make([]string, len(clusters))
 	var group sync.WaitGroup

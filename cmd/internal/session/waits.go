@@ -14,17 +14,16 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// quiet is how long a wait may last before quorate says what it waits for.
 const quiet = 2 * time.Second
 
-// patient is a provider that says what it waits for, once for each call that takes long.
+// patient is a DNS provider that prints one notice for each slow call.
 type patient struct {
 	dns.Provider
 	server string
 	say    *notices
 }
 
-// Patiently makes targets say on out which name server they wait for, and for which of its zones.
+// Patiently makes the targets print which DNS server and DNS zone they are waiting for.
 func Patiently(targets []sync.Target, out io.Writer) {
 	say := &notices{out: out}
 	for i, t := range targets {
@@ -48,18 +47,17 @@ func (p patient) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) (
 	return p.Provider.Apply(ctx, zone, sets)
 }
 
-// notices are lines that are written whole, one after the other.
+// notices serialises progress lines from concurrent goroutines.
 type notices struct {
 	mu   gosync.Mutex
 	out  io.Writer
-	last string // the last line that change wrote
+	last string // the last line of printIfChanged
 }
 
-// after writes a line after a while, unless the wait that it is about has ended: the returned function says that. Nothing
-// is written once that function has returned.
+// after prints a line after waitNoticeDelay unless cancel is called first. Nothing is printed after cancel returns.
 func (n *notices) after(line string) (ended func()) { return n.once(func() string { return line }) }
 
-// once is like after, but makes the line only when it is due; an empty one is not written.
+// once is like printIfSlow, but computes the line when it is due, and skips an empty one.
 func (n *notices) once(line func() string) (ended func()) {
 	said := make(chan struct{})
 	timer := time.AfterFunc(quiet, func() {
@@ -77,13 +75,12 @@ func (n *notices) once(line func() string) (ended func()) {
 	}
 }
 
-// AskAll asks everybody in the matrix for every name, and says on out whom it waits for.
+// AskAll resolves every name from every location in the matrix, and prints a notice if that is slow.
 func AskAll(ctx context.Context, m *matrix.Matrix, out io.Writer, now Clock, patience time.Duration) error {
 	defer (&notices{out: out}).after(m.Awaits(patience))()
 	return m.Ask(ctx, now, patience)
 }
 
-// change writes a line, unless it was the last one.
 func (n *notices) change(line string) {
 	if line != n.last {
 		n.last = line
@@ -91,18 +88,16 @@ func (n *notices) change(line string) {
 	}
 }
 
-// say writes a line at once.
 func (n *notices) say(line string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	fmt.Fprintln(n.out, line)
 }
 
-// outwaits is how long a command waits, before it makes a plan, for something that passes by itself: Kubernetes takes some
-// seconds to empty a namespace.
+// outwaits limits the wait for transient conditions before planning, such as a namespace that is being deleted.
 const outwaits = planner.GoesWithin
 
-// Settled looks at the clusters for a plan, once everything that passes by itself has passed (Outwait).
+// Settled observes the clusters for a plan and then calls WaitUntilSettled.
 func (s *Session) Settled(ctx context.Context, w *Clusters) ([]planner.Observation, error) {
 	observed, err := w.Observe(ctx, true)
 	if err != nil {
@@ -111,8 +106,8 @@ func (s *Session) Settled(ctx context.Context, w *Clusters) ([]planner.Observati
 	return s.Outwait(ctx, w, observed)
 }
 
-// Outwait looks at the clusters again and again while a plan is refused for something that passes by itself, such as a
-// namespace that is being deleted. It returns what it saw last.
+// Outwait re-reads the clusters while a transient condition, such as a terminating namespace, blocks the plan. It returns the last
+// observation.
 func (s *Session) Outwait(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
 	return outwait(ctx, w, observed, planner.Passing, func() ([]planner.Observation, error) {
 		fresh, err := w.Observe(ctx, true)
@@ -123,12 +118,12 @@ func (s *Session) Outwait(ctx context.Context, w *Clusters, observed []planner.O
 	})
 }
 
-// OutwaitDestroy is Outwait for the plan of a destroy, which compares nothing with the overlays.
+// OutwaitDestroy is WaitUntilSettled for a destroy, which does not diff the overlays.
 func (w *Clusters) OutwaitDestroy(ctx context.Context, observed []planner.Observation) ([]planner.Observation, error) {
 	return outwait(ctx, w, observed, planner.BeforeDestroy, func() ([]planner.Observation, error) { return w.Observe(ctx, false) })
 }
 
-// outwait looks again while passing names something to wait for.
+// outwait re-reads the clusters until no condition is pending or settleTimeout expires.
 func outwait(
 	ctx context.Context, w *Clusters, observed []planner.Observation, passing func(planner.Input) []string,
 	look func() ([]planner.Observation, error),
@@ -151,8 +146,7 @@ func outwait(
 	return observed, nil
 }
 
-// outlast looks at the clusters again and again while objects of the overlays are being deleted, unless the caller has little patience.
-// It returns what it saw last.
+// outlast re-reads the clusters while objects of the overlays are being deleted. It does not wait if a Timeout is set.
 func (w *Clusters) outlast(ctx context.Context, observed []planner.Observation) ([]planner.Observation, error) {
 	if w.Patience > 0 {
 		return observed, nil
@@ -160,7 +154,7 @@ func (w *Clusters) outlast(ctx context.Context, observed []planner.Observation) 
 	return outwait(ctx, w, observed, planner.Fleeting, func() ([]planner.Observation, error) { return w.observeAll(ctx, true) })
 }
 
-// passes tells whether the time passes before ctx is done.
+// passes reports whether the full duration elapsed.
 func passes(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

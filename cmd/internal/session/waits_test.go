@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// slow is a name server that answers after a while.
 type slow struct {
 	dns.Provider
 	takes time.Duration
@@ -32,7 +31,7 @@ func (s slow) Apply(_ context.Context, _ string, sets []dns.ChangeSet) ([]dns.Re
 	return make([]dns.Result, len(sets)), nil
 }
 
-// A server that takes long is named once for each zone, with what it is asked; one that answers soon is not.
+// A slow server is reported once per DNS zone and operation; a fast one is not.
 func TestPatiently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
@@ -55,7 +54,7 @@ waiting for DNS server ns1:53 to respond for DNS zone bank.example.com.
 waiting for DNS server ns1:53 to update 2 record sets in DNS zone bank.example.com.
 `
 		said := slices.Collect(strings.Lines(out.String()))
-		slices.Sort(said) // zones are asked for at once
+		slices.Sort(said) // zones are read concurrently
 		if got := strings.Join(said, ""); got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}

@@ -11,21 +11,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// votesIn returns the clusters that have a vote: not those that the command goes on without.
+// votesIn omits the clusters of excluded regions.
 func (w *Clusters) votesIn() regions.Votes {
 	return regions.VotesOf(w.Topology, planner.ClustersOf(w.Topology, w.Given.Without))
 }
 
-// Seen is what a run goes back to by itself if it fails, as rollout.onFailure asks.
+// Seen is what a failed run rolls back to under rollout.onFailure.
 type Seen struct {
 	Way regions.WayBack
-	// Missing says why there is nothing to go back to; nil: there is.
+	// Missing explains why there is no target, or is nil.
 	Missing error
 }
 
-// foresee finds that out before the run changes anything: nobody will be asked later, so the pod templates to go back to
-// must be the ones that run now. A run that was cut off has changed some of them already. Then what it put on record in
-// most clusters counts: it does so in all of them before it takes a replica down.
+// foresee determines the rollback target before the run changes anything. An automatic rollback is not confirmed, so its pod templates
+// must be the ones running now. If an interrupted run has already changed some, the target is the one that it recorded in a majority of
+// clusters; a run records it everywhere before disrupting a replica.
 func (s *Session) foresee(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
 	restarts := slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Disruptive() && !s.Traits().Resizes })
 	if w.TakesBack != "" || w.Aside || !restarts || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
@@ -40,7 +40,7 @@ func (s *Session) foresee(ctx context.Context, w *Clusters, observed []planner.O
 	w.Back.Way, w.Back.Missing = way, err
 }
 
-// runsNow fails if the StatefulSets do not have the pod templates of an earlier run.
+// runsNow fails unless the StatefulSets have the pod templates of the target run.
 func (s *Session) runsNow(ctx context.Context, w *Clusters, way regions.WayBack) error {
 	back, observed, err := s.BackTo(ctx, w, way)
 	if err != nil {
@@ -53,10 +53,9 @@ func (s *Session) runsNow(ctx context.Context, w *Clusters, way regions.WayBack)
 	return nil
 }
 
-// BackTo looks at the deployment as an earlier run wanted it, from which a rollback is planned. Of the options given for
-// the present plan, only those about the clusters apply to it.
+// BackTo observes the clusters against an earlier run's topology. It keeps only those plan options that concern the clusters.
 func (s *Session) BackTo(ctx context.Context, now *Clusters, way regions.WayBack) (*Clusters, []planner.Observation, error) {
-	if len(now.leavers.known) > 0 { // a run may have taken them out since, and no rollback brings them back
+	if len(now.leavers.known) > 0 { // a run may have removed them since, and a rollback cannot restore them
 		if _, err := now.Observe(ctx, false); err != nil {
 			return nil, nil, err
 		}
@@ -75,9 +74,8 @@ func (s *Session) BackTo(ctx context.Context, now *Clusters, way regions.WayBack
 	})
 }
 
-// WayOut tells whether `quorate rollback` would mend what a failed run has left. It makes the plan of that rollback, so
-// that nobody is sent to a command that refuses. nil: no run failed, or there is no such way. Like a status, it only reads,
-// and asks the database.
+// WayOut returns the rollback that would repair a failed run, or nil if there is none. It builds the rollback's plan so that it never
+// suggests a command that would be refused. It changes nothing.
 func (s *Session) WayOut(ctx context.Context, w *Clusters, observed []planner.Observation) *regions.WayOut {
 	out, way := w.votesIn().WayOut(planner.States(observed), planner.SetsDigest(w.Desired), s.Now())
 	if out == nil {
@@ -98,8 +96,7 @@ func (s *Session) WayOut(ctx context.Context, w *Clusters, observed []planner.Ob
 	return out
 }
 
-// CutOff returns the rollback that an earlier run of the same pod templates began and did not finish, if rollout.onFailure
-// asks for one; nil if there is none.
+// CutOff returns the unfinished rollback of an earlier run with the same pod templates, if rollout.onFailure requests rollbacks, or nil.
 func (s *Session) CutOff(w *Clusters, observed []planner.Observation) *regions.WayBack {
 	states, votes := planner.States(observed), w.votesIn()
 	if w.Given.Again || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
@@ -111,13 +108,12 @@ func (s *Session) CutOff(w *Clusters, observed []planner.Observation) *regions.W
 	}
 	way, err := votes.WayBack(states, "", s.Now())
 	if err != nil || way.To.ID != run.ID {
-		return nil // the plan says what to do
+		return nil // the plan reports what to do
 	}
 	return &way
 }
 
-// unnamed removes from a former topology the clusters that the present one does not name, and returns them: nobody has
-// approved a change there.
+// unnamed removes and returns the clusters of a previous topology that the current one lacks, because changes there were not approved.
 func unnamed(former, now *regions.Topology) (left []string) {
 	for i := range former.Spec.Regions {
 		region := &former.Spec.Regions[i]

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A former topology may name clusters that the present one does not. A rollback leaves them alone.
 func TestRollbackReachesOnlyNamedClusters(t *testing.T) {
 	now, err := built(t, added)
 	assert.NilError(t, err)
@@ -28,7 +27,6 @@ func TestRollbackReachesOnlyNamedClusters(t *testing.T) {
 	assert.Equal(t, len(back.Desired["foreign"]), 0)
 }
 
-// A rollback tells which numbers of replicas the file has otherwise.
 func TestRollbackNamesOtherNumbers(t *testing.T) {
 	t.Parallel()
 	of := func(clusters ...regions.Cluster) *regions.Topology {
@@ -42,7 +40,7 @@ func TestRollbackNamesOtherNumbers(t *testing.T) {
 	assert.DeepEqual(t, resized(former, now), []string{"a=3", "c/broker=5"})
 }
 
-// The run that people approve is the one with most Leases, whatever a single cluster says.
+// A single cluster cannot change which run is approved.
 func TestUnderWay(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)

@@ -28,7 +28,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 		return nil, err
 	}
 	why, err := c.RemoveNamespace(ctx, name)
-	if err != nil { // it takes rights on everything in it to see that it is empty
+	if err != nil { // checking that it is empty requires permission to list every resource
 		why = kube.Unnamed(err).Error()
 	}
 	if why == "" {
@@ -57,7 +57,7 @@ func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (
 	return stays, nil
 }
 
-// EndAccess deletes the account first: its Role grants nothing without it, and may stay if it cannot be deleted.
+// EndAccess deletes the ServiceAccount first. The Role grants nothing without it, and may remain if it cannot be deleted.
 func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) (stays []string, err error) {
 	c, scope := p.w.at(cluster)
 	for _, object := range regions.HolderObjects(scope.Deployment, scope.Namespace, leaver) {

@@ -11,25 +11,24 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// costs is what is kept of the list, in costs.yaml, all in seconds. People write the shares and the reasons.
+// costs is the content of costs.yaml. All times are in seconds. Share and Why are edited by hand.
 type costs struct {
 	Stages []stageCost
 	Tests  []testCost
 }
 
-// stageCost is what a stage of continuous integration took, and the processor time of all processes meanwhile; of that,
-// compilers took Compiling. Its tests may take Share together.
+// stageCost is a CI stage's wall-clock time (Took), total CPU time (Processor), compiler CPU time, and CPU budget for tests (Share).
 type stageCost struct {
 	Stage                             string
 	Share, Took, Processor, Compiling int
 }
 
-// testCost is what a test took in a stage, without the pauses in which it waited for others.
+// testCost is a test's wall-clock and CPU time in a stage, excluding the time that it was paused.
 type testCost struct {
-	Test            string // package below the repository's root, dot, name
+	Test            string // package.Name, with the package relative to the repository root
 	Stage           string
 	Took, Processor int
-	Why             string `yaml:",omitempty"` // it is worth that
+	Why             string `yaml:",omitempty"` // why the test is worth its cost
 }
 
 const costsHead = `# Test costs in seconds, measured with empty caches and written by "make test-times RECORD=1".
@@ -50,7 +49,7 @@ func readCosts(file string) (c costs, err error) {
 	return c, nil
 }
 
-// with takes over the shares and reasons of what is there.
+// with copies the hand-edited budgets and reasons from the previous report.
 func (c costs) with(former costs) costs {
 	for i, s := range c.Stages {
 		if at := slices.IndexFunc(former.Stages, func(f stageCost) bool { return f.Stage == s.Stage }); at >= 0 {
@@ -65,12 +64,11 @@ func (c costs) with(former costs) costs {
 	return c
 }
 
-// dearest puts the tests that cost the most first.
 func dearest(a, b testCost) int {
 	return cmp.Or(cmp.Compare(b.Processor, a.Processor), cmp.Compare(b.Took, a.Took), cmp.Compare(a.Test, b.Test))
 }
 
-// text has a line for each stage and each test.
+// text writes one line per stage and per test.
 func (c costs) text() []byte {
 	var out bytes.Buffer
 	out.WriteString(costsHead + "stages:\n")

@@ -13,13 +13,13 @@ import (
 
 const module = "quorate.dev/quorate/"
 
-// span is a stage from its begin to its end, in seconds since 1970.
+// span is a stage's start and end, in Unix seconds.
 type span struct {
 	stage    string
 	from, to float64
 }
 
-// list prints what the files of dir tell. Where a file of costs is named, it gets all of that too.
+// list prints the costs from the measurements in dir. If costsFile is set, it also updates that file.
 func list(dir, kept string, out io.Writer) error {
 	c, err := read(dir)
 	if err != nil {
@@ -55,7 +55,7 @@ func read(dir string) (c costs, err error) {
 	}); err != nil {
 		return c, err
 	}
-	var compiled processor // here each sample is a call
+	var compiled processor // each sample is one tool invocation
 	if err := opened(filepath.Join(dir, "compiled"), func(in io.Reader) (err error) {
 		compiled, err = readProcessor(in)
 		return err
@@ -82,7 +82,7 @@ func read(dir string) (c costs, err error) {
 	return c, err
 }
 
-// readTests gives the end-to-end tests, and others that took a second or more: most take none.
+// readTests returns the end-to-end tests, and all other tests that took at least a second.
 func readTests(dir string, p processor, spans []span) (tests []testCost, err error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
 	if err != nil {
@@ -116,7 +116,7 @@ func stageAt(spans []span, at float64) string {
 	return "none"
 }
 
-// readSpans reads lines of a time and "begin" or "end" of a stage.
+// readSpans parses lines with a time, "begin" or "end", and a stage name.
 func readSpans(in io.Reader) (spans []span, err error) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		var at float64
@@ -133,7 +133,6 @@ func readSpans(in io.Reader) (spans []span, err error) {
 	return spans, nil
 }
 
-// opened has a file read.
 func opened(file string, read func(io.Reader) error) error {
 	f, err := os.Open(file)
 	if err != nil {

@@ -1,8 +1,8 @@
-// Command times tells what each test costs, and what each stage compiles. `make test-times` runs it, in three roles:
+// Command times measures the cost of each test and the compile time of each CI stage. `make test-times` runs it in three modes:
 //
-//	times watch FILE      notes the processor time of the whole machine ten times a second, until it is ended
-//	times /…/compile …    runs a tool of Go's and notes what it cost, as the program of `go build -toolexec`, in the file QUORATE_COMPILED
-//	times list DIR        prints the list from what both, .ci/stages and gotestsum wrote into DIR, and with COSTS=FILE writes it there too
+//	times watch FILE    samples the machine's CPU time ten times per second, until it is killed
+//	times /…/compile …  runs a Go tool for `go build -toolexec` and logs its CPU time to $QUORATE_COMPILED
+//	times list DIR      prints the costs from those logs and the output of .ci/stages and gotestsum; COSTS=FILE also saves them
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 func main() {
 	err := run(os.Args[1:])
 	if exit, failed := errors.AsType[*exec.ExitError](err); failed {
-		os.Exit(exit.ExitCode()) // the tool has said why
+		os.Exit(exit.ExitCode()) // the tool has printed its error
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "times:", err)

@@ -13,13 +13,12 @@ import (
 	"time"
 )
 
-// ticks are the units of /proc/stat (proc_stat(5)): USER_HZ, which is 100 on all machines that Go runs on.
+// ticks is USER_HZ, the unit of /proc/stat (proc_stat(5)). It is 100 on all platforms that Go supports.
 const ticks = 100
 
-// sample is how much processor time all processes had used at a moment.
-type sample struct{ at, used float64 } // seconds: since 1970, and of all processors
+// sample is the cumulative CPU time of all processes at a point in time.
+type sample struct{ at, used float64 } // Unix seconds; CPU seconds
 
-// used reads /proc/stat, which Linux has.
 func used() (float64, error) {
 	data, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -32,7 +31,7 @@ func used() (float64, error) {
 	return float64(user+nice+system+irq+soft) / ticks, nil
 }
 
-// watch appends samples to the file until the process is ended.
+// watch appends samples to the file until the process is killed.
 func watch(file string) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -52,7 +51,7 @@ func watch(file string) error {
 
 func seconds(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 } //nolint:mnd // milliseconds
 
-// processor is what a watch noted, oldest first.
+// processor is ordered oldest first.
 type processor []sample
 
 func readProcessor(in io.Reader) (processor, error) {
@@ -67,7 +66,6 @@ func readProcessor(in io.Reader) (processor, error) {
 	return p, nil
 }
 
-// between is the processor time of all processes in that span.
 func (p processor) between(from, to float64) float64 { return p.until(to) - p.until(from) }
 
 func (p processor) until(at float64) float64 {
@@ -84,12 +82,12 @@ func (p processor) until(at float64) float64 {
 	return a.used + (b.used-a.used)*(at-a.at)/(b.at-a.at)
 }
 
-// compile runs the tool and notes when it ended, the processor time that it took, and its name.
+// compile runs a Go tool and appends its finish time, CPU time and name to the file.
 func compile(command []string, file string) error {
 	cmd := exec.Command(command[0], command[1:]...) //nolint:noctx // Go ends it
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	err := cmd.Run()
-	if file == "" || cmd.ProcessState == nil || slices.Contains(command, "-V=full") { // Go asks for the version only
+	if file == "" || cmd.ProcessState == nil || slices.Contains(command, "-V=full") { // only a version query
 		return err
 	}
 	f, opened := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -98,7 +96,7 @@ func compile(command []string, file string) error {
 	}
 	spent := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	line := fmt.Sprintf("%.2f %.2f %s\n", seconds(time.Now()), spent.Seconds(), filepath.Base(command[0]))
-	if _, err := f.WriteString(line); err != nil { // at once: others write too
+	if _, err := f.WriteString(line); err != nil { // a single write, because other processes append too
 		return err
 	}
 	return errors.Join(err, f.Close())

@@ -13,10 +13,10 @@ import (
 
 const (
 	root = "../../.."
-	dear = 20 // tests have to say why they are worth it
+	dear = 20 // this many tests must justify their cost
 )
 
-// Everybody waits for continuous integration. Whoever adds a test with real parts adds its line to costs.yaml, and finds room for it.
+// To keep CI fast, a new end-to-end test needs an entry in costs.yaml and must fit its stage's budget.
 func TestStagesKeepToTheirShares(t *testing.T) {
 	t.Parallel()
 	c, err := readCosts("costs.yaml")
@@ -37,7 +37,6 @@ func TestStagesKeepToTheirShares(t *testing.T) {
 	assert.Assert(t, slices.IsSortedFunc(c.Tests, dearest), "the most expensive tests must come first")
 }
 
-// Each test with real parts has a line, and no other has.
 func TestCostsNameAllStories(t *testing.T) {
 	t.Parallel()
 	c, err := readCosts("costs.yaml")
@@ -56,7 +55,7 @@ func TestCostsNameAllStories(t *testing.T) {
 
 var declared = regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 
-// testsIn are the tests of a package that continuous integration runs, sorted.
+// testsIn returns the sorted names of a package's tests, except soak tests.
 func testsIn(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))

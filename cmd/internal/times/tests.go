@@ -30,14 +30,14 @@ func readEvents(in io.Reader) (events []event, err error) {
 	}
 }
 
-// cost is what a test took: from its start to its end without the pauses in which it waited for others, and the processor time of all
-// processes meanwhile, its servers' too. What ran at the same time shares that evenly.
+// cost is a test's wall-clock time, excluding pauses, and the machine's CPU time during it, which includes the test's servers. Concurrent
+// tests share the CPU time evenly.
 type cost struct{ took, processor float64 }
 
-// attribute gives each top-level test what it and its parts cost.
+// attribute returns the cost of each top-level test, including its subtests.
 func attribute(events []event, p processor) map[test]cost {
 	slices.SortStableFunc(events, func(a, b event) int { return a.Time.Compare(b.Time) })
-	costs, begun := map[test]cost{}, map[test]bool{} // those that have not ended, and whether they run now
+	costs, begun := map[test]cost{}, map[test]bool{} // unfinished tests → whether they are running
 	var last float64
 	for _, e := range events {
 		now, at := seconds(e.Time), busy(begun)
@@ -58,16 +58,15 @@ func attribute(events []event, p processor) map[test]cost {
 	return costs
 }
 
-// test is a test or a part of one, as Go names it.
+// test identifies a test or subtest.
 type test struct{ pkg, name string }
 
-// top is the test that this is a part of.
 func (t test) top() test {
 	name, _, _ := strings.Cut(t.name, "/")
 	return test{t.pkg, name}
 }
 
-// busy are the tests that run and wait for no part of theirs.
+// busy returns the running tests that are not waiting for a subtest.
 func busy(begun map[test]bool) (out []test) {
 	waiting := map[test]bool{}
 	for t := range begun {

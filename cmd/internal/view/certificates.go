@@ -10,23 +10,23 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// Certificates are the certificates that the replicas of a deployment show.
+// Certificates lists the certificates that a deployment's replicas serve.
 type Certificates struct {
 	FormatVersion string        `json:"format_version"`
 	Deployment    string        `json:"deployment"`
 	Certificates  []Certificate `json:"certificates"`
-	// Waiting are the clusters whose replicas have yet to get newer ones.
+	// Waiting lists the clusters whose replicas have not received renewed certificates yet.
 	Waiting []WaitingCertificates `json:"waiting,omitempty"`
 }
 
-// WaitingCertificates are certificates that cert-manager issued for a cluster, but that its replicas have not got yet.
+// WaitingCertificates describes certificates that cert-manager issued for a cluster but that are not distributed yet.
 type WaitingCertificates struct {
 	Cluster string    `json:"cluster"`
 	Since   time.Time `json:"since"`
-	Expires time.Time `json:"expires,omitzero"` // when the present certificates of the replicas do
+	Expires time.Time `json:"expires,omitzero"` // of the certificates still in use
 }
 
-// Certificate is what one replica shows.
+// Certificate is the certificate that one replica serves.
 type Certificate struct {
 	Replica string    `json:"replica"`
 	Expires time.Time `json:"expires,omitzero"`
@@ -38,7 +38,7 @@ func NewCertificates(deployment string) Certificates {
 	return Certificates{FormatVersion: planner.FormatVersion, Deployment: deployment, Certificates: []Certificate{}}
 }
 
-// Add adds one replica. problem is empty if all is well.
+// Add adds one replica. problem is empty if its certificate is valid.
 func (c *Certificates) Add(replica string, expires time.Time, problem string) {
 	c.Certificates = append(c.Certificates, Certificate{replica, expires.UTC(), problem})
 }
@@ -63,7 +63,7 @@ func (c Certificates) Text(w io.Writer) {
 	}
 }
 
-// AddWaiting adds the clusters whose replicas have yet to get newer certificates, and reports whether one of them needs them soon.
+// AddWaiting adds the clusters with undistributed certificates, and reports whether any of their current ones expires soon.
 func (c *Certificates) AddWaiting(t *regions.Topology, states []regions.ClusterState, now time.Time) (urgent bool) {
 	for _, s := range states {
 		since := certificates.Waiting(t, s)
@@ -77,17 +77,17 @@ func (c *Certificates) AddWaiting(t *regions.Topology, states []regions.ClusterS
 	return urgent
 }
 
-// CertificateStatus is about the certificate that ends first.
+// CertificateStatus describes the certificate that expires first.
 type CertificateStatus struct {
 	Cluster string    `json:"cluster"`
 	Expires time.Time `json:"expires,omitzero"`
-	// Problem says why the replicas of a cluster do not get their certificates. Then Cluster is that cluster.
+	// Problem explains why the replicas in Cluster cannot mount their certificates.
 	Problem string `json:"problem,omitempty"`
-	// Authority is the certificate authority whose end also ends the certificates of the replicas; empty: they end by themselves.
+	// Authority is the CA whose expiry limits the replicas' certificates, if any.
 	Authority string `json:"authority,omitempty"`
-	// Waiting is the time since which newer certificates have been waiting to be handed on to the replicas of that cluster.
+	// Waiting is when cert-manager issued certificates that are not distributed to Cluster yet.
 	Waiting time.Time `json:"waiting,omitzero"`
-	// Warning is about the issuer's authority, whatever the state of the certificates.
+	// Warning concerns the issuer's CA, regardless of the state of the certificates.
 	Warning string `json:"warning,omitempty"`
 	advice  string
 }
@@ -126,7 +126,7 @@ func certificateStatus(t *regions.Topology, states []regions.ClusterState) *Cert
 	return out
 }
 
-// missedCertificates returns the status of the first cluster whose replicas do not get what was issued for them, or nil if there is none.
+// missedCertificates returns the status of the first cluster whose replicas cannot mount their certificates, or nil.
 func missedCertificates(t *regions.Topology, states []regions.ClusterState) *CertificateStatus {
 	for _, s := range states {
 		if certs := s.Certificates; certs != nil && (len(certs.Chains) > 0 || planner.Certified(t, s)) && certs.Unmounted != "" {
@@ -140,19 +140,18 @@ func missedCertificates(t *regions.Topology, states []regions.ClusterState) *Cer
 	return nil
 }
 
-// How long before its end the status mentions a certificate: much earlier than a plan renews it. To replace an authority takes
-// longer, since clients have to follow.
+// How long before expiry the status warns. Rotating a CA takes longer, because clients must be updated too.
 const (
 	warnedBefore          = 30 * 24 * time.Hour
 	authorityWarnedBefore = 90 * 24 * time.Hour
 )
 
-// urgent reports whether replicas may refuse one another already, or once they restart.
+// urgent reports whether replicas may reject each other now or after a restart.
 func (c *CertificateStatus) urgent(now time.Time) bool {
 	return c != nil && (c.Problem != "" || !c.Expires.IsZero() && c.Expires.Before(now))
 }
 
-// line warns about a certificate that ends soon. It is empty if none does.
+// line returns "" if there is nothing to warn about.
 func (c *CertificateStatus) line(now time.Time) string {
 	if c == nil {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// TestCertificatesThatEndSoon: the status has the certificate that ends first, but only mentions it in words when it is time.
+// The status always has the first certificate to expire, but warns only shortly before.
 func TestCertificatesThatEndSoon(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{Spec: regions.Spec{TLS: regions.TLS{Mode: regions.TLSBuiltin}}}
@@ -49,8 +49,8 @@ func TestCertificatesThatEndSoon(t *testing.T) {
 	}
 }
 
-// TestWhatCertManagerDoesByItself: the status mentions newer certificates that wait. It warns about an authority that renews
-// itself only if pods mount what it signs.
+// The status reports renewed certificates that await distribution. It warns about a self-renewing CA only if pods mount the issued
+// certificates directly.
 func TestWhatCertManagerDoesByItself(t *testing.T) {
 	t.Parallel()
 	issued := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

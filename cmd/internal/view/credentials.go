@@ -7,30 +7,30 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// What happened to a credential.
+// Values of DNSCredential.Action.
 const (
 	CredentialIssued  = "issued"
 	CredentialKept    = "kept"
 	CredentialMissing = "missing"
-	CredentialRevoked = "revoked" // it existed, and has been ended
-	CredentialFailed  = "failed"  // it could not be ended, and may still be valid
-	// Of a dry run: CredentialDue would be issued, and CredentialDoomed ended.
+	CredentialRevoked = "revoked"
+	CredentialFailed  = "failed" // revocation failed, so it may still be valid
+	// Results of a dry run.
 	CredentialDue    = "would be issued"
 	CredentialDoomed = "would be revoked"
 )
 
-// Credentials says which credentials the name servers inside the clusters have, but never shows a token.
+// Credentials lists the credentials of the in-cluster DNS servers. It never contains a token.
 type Credentials struct {
 	FormatVersion string       `json:"format_version"`
 	Deployment    string       `json:"deployment"`
 	Credentials   []Credential `json:"credentials"`
 }
 
-// Credential lets the name server of one cluster watch another one.
+// Credential lets one cluster's DNS server watch another cluster.
 type Credential struct {
 	Cluster string    `json:"cluster"`
 	Watches string    `json:"watches"`
-	Action  string    `json:"action"` // issued | kept | missing | revoked | failed | would be issued | would be revoked
+	Action  string    `json:"action"` // one of the Credential constants
 	Expires time.Time `json:"expires,omitzero"`
 }
 

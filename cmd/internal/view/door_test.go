@@ -15,11 +15,11 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// hostile has sequences that terminals obey: ESC, CSI with a colour, OSC, CR, BS, DEL, CSI and OSC of C1, a byte that 8-bit
-// terminals read as CSI, and a change of the text direction.
+// hostile contains ESC, CSI with a colour, OSC, CR, BS, DEL, the C1 forms of CSI and OSC, a byte that 8-bit terminals read as CSI, and a
+// bidirectional override.
 const hostile = "a\x1b[2J\x1b[31mb\x1b]0;title\x07c\rd\be\x7ff\u009b2Jg\u009d0;h\x9b2Ji\u202ej"
 
-// unsteered fails if a text could steer a terminal with anything except quorate's own colours.
+// unsteered allows only quorate's own colours.
 func unsteered(t *testing.T, text string) {
 	t.Helper()
 	for _, code := range []string{plain, faint, bold, red, green, yellow} {
@@ -54,10 +54,9 @@ func TestDoor(t *testing.T) {
 	}
 }
 
-// JSON keeps its meaning when it goes through the door.
 func TestDoorLeavesJSONExact(t *testing.T) {
 	t.Parallel()
-	said := strings.ToValidUTF8(hostile, "") // other bytes are not allowed in JSON (RFC 8259, section 8.1)
+	said := strings.ToValidUTF8(hostile, "") // JSON must be valid UTF-8 (RFC 8259, section 8.1)
 	var out bytes.Buffer
 	if err := json.NewEncoder(NewDoor(&out)).Encode(map[string]string{said: said}); err != nil {
 		t.Fatal(err)
@@ -69,7 +68,6 @@ func TestDoorLeavesJSONExact(t *testing.T) {
 	}
 }
 
-// Text from a command in a replica is harmless, in lines and in the live display.
 func TestTextOfOthersInARun(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -99,7 +97,6 @@ func TestTextOfOthersInARun(t *testing.T) {
 	unsteered(t, narration.String()+out.String())
 }
 
-// Columns are aligned as they are shown.
 func TestTableOfTextOfOthers(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer

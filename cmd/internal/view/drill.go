@@ -12,12 +12,12 @@ import (
 	"quorate.dev/quorate/planner/fleet"
 )
 
-// Expected says how the loss ended on the model.
+// Expected prints the simulated result of a failure.
 func Expected(out io.Writer, style Style, o fleet.Outcome) {
 	style.text(out, "Simulated result: "+Service(o), 0)
 }
 
-// Course says how a plan went on the model.
+// Course prints the simulated duration of a plan and any loss of quorum.
 func Course(out io.Writer, style Style, c fleet.Course) {
 	text := "the database keeps quorum throughout"
 	if c.Outage > 0 {
@@ -26,10 +26,10 @@ func Course(out io.Writer, style Style, c fleet.Course) {
 	style.text(out, "Simulated result: the run takes "+Briefly(c.Took)+", and "+text+".", 0)
 }
 
-// Drill prints a drill in one sentence, the verdict on it, the reasons, and what each probe saw.
+// Drill prints a drill's summary, its verdict with reasons, and each probe's results.
 func Drill(t Terms, sentence string, verdict drill.Verdict, reasons []string, found drill.Finding) {
 	if t.JSON {
-		_ = json.NewEncoder(t.Out).Encode(struct { // a lost output is noticed at the command's end
+		_ = json.NewEncoder(t.Out).Encode(struct { // write errors are reported when the command exits
 			FormatVersion string          `json:"format_version"`
 			Type          string          `json:"type"`
 			Sentence      string          `json:"sentence"`
@@ -78,7 +78,7 @@ func (s Style) verdict(verdict, text string) string {
 	return s.paint(red, text)
 }
 
-// Writes says what happened to the writes of a drill. It is empty if there were none.
+// Writes summarises a drill's acknowledged and lost writes. It returns "" if w is nil.
 func Writes(w *drill.Writes) string {
 	switch {
 	case w == nil:
@@ -93,10 +93,10 @@ func Writes(w *drill.Writes) string {
 	return fmt.Sprintf("%d acknowledged, %d lost", w.Acknowledged, w.Lost)
 }
 
-// Unseen says how long an outage may have been at most, if a probe saw none.
+// Unseen gives the resolution of a probe that observed no outage.
 func Unseen(a drill.Account) string { return "none observed (resolution " + AtMost(a.Unseen) + ")" }
 
-// Lasted says how long there was no answer, as precisely as that is known.
+// Lasted gives the measured bounds of an outage.
 func Lasted(o drill.Outage) string {
 	most, known := o.Most()
 	if !known {
@@ -105,11 +105,11 @@ func Lasted(o drill.Outage) string {
 	return AtLeast(o.Least()) + " to " + AtMost(most)
 }
 
-// A bound is rounded away from what lies within, so that nothing is claimed that was not measured.
+// Bounds are rounded outwards, so that they contain the measured value.
 const tenth = 100 * time.Millisecond
 
-// AtLeast returns a lower bound in tenths of a second.
+// AtLeast rounds down to a tenth of a second.
 func AtLeast(d time.Duration) string { return d.Truncate(tenth).String() }
 
-// AtMost returns an upper bound in tenths of a second.
+// AtMost rounds up to a tenth of a second.
 func AtMost(d time.Duration) string { return (d + tenth - 1).Truncate(tenth).String() }

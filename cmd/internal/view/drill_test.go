@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A drill ends, and its report begins, with a sentence for people who were not there.
 func TestDrillsInOneSentence(t *testing.T) {
 	t.Parallel()
 	at := func(seconds int) time.Time { return time.Date(2026, 12, 23, 14, 2, seconds, 0, time.UTC) }

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Drills prints the drills that the clusters have recorded, the latest first.
+// Drills prints the recorded drills, newest first.
 func Drills(t Terms, known []regions.DrillRecord) {
 	rows := [][]string{{"STARTED (UTC)", "DRILL", "TARGET", "RESULT", "RECOVERY TIME", "OBJECTIVE", "LOST WRITES", "RUN"}}
 	for _, d := range known {
@@ -28,11 +28,11 @@ func Drills(t Terms, known []regions.DrillRecord) {
 	}{planner.FormatVersion, append([]regions.DrillRecord{}, known...)}, rows)
 }
 
-// onRecord prints the recorded drills, as a document or as a table with a heading.
+// onRecord prints the rows, or the document in JSON mode.
 func (t Terms) onRecord(all any, rows [][]string) {
 	switch {
 	case t.JSON:
-		_ = document(t.Out, all) // a lost output is noticed at the command's end
+		_ = document(t.Out, all) // write errors are reported when the command exits
 	case len(rows) == 1:
 		t.Style.text(t.Out, "No drills recorded.", 0)
 	default:
@@ -40,7 +40,6 @@ func (t Terms) onRecord(all any, rows [][]string) {
 	}
 }
 
-// again says how long after the loss all probes got answers again.
 func again(d regions.DrillRecord) string {
 	switch {
 	case d.Never:
@@ -51,7 +50,7 @@ func again(d regions.DrillRecord) string {
 	return AtLeast(d.Least) + " to " + AtMost(d.Most)
 }
 
-// DrillTrends prints the latest drill in one sentence, and a line for each kind of drill.
+// DrillTrends prints a summary of the latest drill, and one row for each kind of drill.
 func DrillTrends(t Terms, sentence string, trends []drill.Trend) {
 	rows := [][]string{{"DRILL", "TARGET", "PASSED", "LATEST (UTC)", "RECOVERY TIME", "EARLIER MEDIAN", "TREND"}}
 	for _, trend := range trends {
@@ -76,8 +75,7 @@ func DrillTrends(t Terms, sentence string, trends []drill.Trend) {
 	}{planner.FormatVersion, sentence, append([]drill.Trend{}, trends...)}, rows)
 }
 
-// direction returns the word for a trend, if the difference is larger than the precision of the measurement: each time is known
-// to within a second or two.
+// direction ignores differences within the precision of the measurement, which is a second or two.
 func direction(t drill.Trend) string {
 	const same = 2 * time.Second
 	switch {

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A difference only counts if it is larger than the precision of the measurement.
 func TestDirection(t *testing.T) {
 	t.Parallel()
 	const second = time.Second
@@ -28,7 +27,6 @@ func TestDirection(t *testing.T) {
 	assert.Equal(t, direction(drill.Trend{Before: new(5 * second), Latest: regions.DrillRecord{Never: true}}), "slower")
 }
 
-// Bounds that are shown contain what was measured.
 func TestBoundsAreRoundedOutwards(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, Unseen(drill.Account{Unseen: 2130 * time.Millisecond}), "none observed (resolution 2.2s)")

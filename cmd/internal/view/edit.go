@@ -9,14 +9,14 @@ import (
 	"quorate.dev/quorate/regions/edit"
 )
 
-// Edit is an edit of a topology file, shown before it is made.
+// Edit is a proposed change to a topology file.
 type Edit struct {
 	File     string        `json:"file"`
-	Replicas []edit.Change `json:"replicas"` // what was asked for, including unchanged numbers
+	Replicas []edit.Change `json:"replicas"` // the requested counts, including unchanged ones
 	Lines    []edit.Line   `json:"lines"`    // the lines that differ
 }
 
-// EditText prints an edit for people: the numbers, then the lines of the file.
+// EditText prints the replica counts, followed by the diff of the file.
 func EditText(w io.Writer, s Style, e Edit) {
 	fmt.Fprintln(w, s.paint(bold, "Changes to "+e.File))
 	rows := make([][]string, 0, len(e.Replicas))
@@ -45,7 +45,7 @@ func EditText(w io.Writer, s Style, e Edit) {
 	fmt.Fprintln(w)
 }
 
-// EditDocument prints an edit and the plan that would follow as one document.
+// EditDocument prints an edit and the resulting plan as one document.
 func EditDocument(w io.Writer, e Edit, p *planner.Plan) error {
 	return document(w, struct {
 		FormatVersion string        `json:"format_version"`
@@ -54,7 +54,7 @@ func EditDocument(w io.Writer, e Edit, p *planner.Plan) error {
 	}{planner.FormatVersion, e.listed(), p})
 }
 
-// EditLine prints an edit as the first line of a run.
+// EditLine prints an edit as the first JSON line of a run.
 func EditLine(w io.Writer, e Edit) error {
 	return json.NewEncoder(w).Encode(struct {
 		FormatVersion string `json:"format_version"`
@@ -63,7 +63,7 @@ func EditLine(w io.Writer, e Edit) error {
 	}{planner.FormatVersion, "edit", e.listed()})
 }
 
-// listed replaces missing lists by empty ones, so that JSON has no null.
+// listed avoids null in JSON.
 func (e Edit) listed() Edit {
 	if e.Replicas == nil {
 		e.Replicas = []edit.Change{}

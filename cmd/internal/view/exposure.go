@@ -7,11 +7,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// MayFail says what the database survives while a step runs. It is empty if that is not known.
+// MayFail describes the fault tolerance during a step, or returns "" if it is unknown.
 func MayFail(step planner.Step) string { return Style{}.mayFail(step, nil) }
 
-// mayFail says that of a step, with what may fail after the checks that follow it. A step that changes the number of members and takes
-// none down has what may fail once it is done.
+// mayFail also shows after, the fault tolerance after the step's checks. For a non-disruptive membership change, it describes the
+// resulting state.
 func (s Style) mayFail(step planner.Step, after *regions.Exposure) string {
 	if step.Exposure == nil || !step.Traits().Counts || step.Disruptive() {
 		return s.survives(step.Exposure, after)
@@ -22,7 +22,7 @@ func (s Style) mayFail(step planner.Step, after *regions.Exposure) string {
 	return "fault tolerance after this step: " + s.failureDomain(*step.Exposure)
 }
 
-// Afterwards says what may fail once members have come or gone. It is empty if the plan has no step that changes their number.
+// Afterwards describes the fault tolerance after the plan's membership changes, or returns "" if it has none.
 func Afterwards(p *planner.Plan) string {
 	for _, step := range slices.Backward(p.Steps) {
 		if step.Traits().Counts && step.Exposure != nil && !step.Payload.Replaces {

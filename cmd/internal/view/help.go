@@ -7,11 +7,10 @@ import (
 	"strings"
 )
 
-// description matches what stands before the description of a flag or a command.
+// description matches the text before the description of a flag or command.
 var description = regexp.MustCompile(`^ *\S.*?\s{2,}`)
 
-// Help shows the help of a command: it explains, then lists under headings such as "Flags:". On a terminal, lines are wrapped between
-// words. Commands that people copy stay whole.
+// Help prints a command's help. On a terminal it wraps lines, except for usage and examples, which users copy.
 func Help(w io.Writer, s Style, text string) {
 	if s.Width == 0 {
 		_, _ = io.WriteString(w, text)

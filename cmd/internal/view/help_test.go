@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// On a terminal no line of the help is wider than it, but for commands that people copy, and no word is lost.
+// Example commands are not wrapped, and no word is lost.
 func TestHelpFits(t *testing.T) {
 	t.Parallel()
 	command := "  quorate init --name bank --dns-zone bank.db.example.com --image cockroachdb/cockroach:v25.4.1"

@@ -11,27 +11,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// History is a deployment's latest runs, newest first.
+// History lists a deployment's recent runs, newest first.
 type History struct {
 	FormatVersion string   `json:"format_version"`
 	Deployment    string   `json:"deployment"`
-	Silent        []string `json:"silent,omitempty"` // clusters that did not answer
+	Silent        []string `json:"silent,omitempty"`
 	Runs          []Run    `json:"runs"`
 }
 
-// Run is one run as the clusters have recorded it.
+// Run is one run as recorded in the clusters.
 type Run struct {
 	ID      string    `json:"id"`
 	State   string    `json:"state"` // running | dead | done | failed | stopped | interrupted
 	Reason  string    `json:"reason,omitempty"`
 	Who     string    `json:"who"`
 	Command string    `json:"command"`
-	Version string    `json:"version,omitempty"` // of quorate
+	Version string    `json:"version,omitempty"` // quorate's version
 	Started time.Time `json:"started"`
 	Ended   time.Time `json:"ended,omitzero"`
-	Told    time.Time `json:"told"`    // when the run last recorded its progress
-	Seconds float64   `json:"seconds"` // duration so far; of a dead run, until it last recorded its progress
-	Plan    string    `json:"plan"`    // its digest
+	Told    time.Time `json:"told"`
+	Seconds float64   `json:"seconds"` // the duration so far; for a dead run, until its last progress
+	Plan    string    `json:"plan"`    // the plan's digest
 	Summary string    `json:"summary"`
 	// Changes are the planned changes, irreversible ones first. Changed summarises the changes made or, for a run in progress,
 	// those planned. Both are omitted if they are unknown.
@@ -41,15 +41,15 @@ type Run struct {
 	Incomplete []regions.Change `json:"incomplete,omitempty"`
 	NotStarted []regions.Change `json:"not_started,omitempty"`
 	Steps      int              `json:"steps"`
-	Done       int              `json:"done"`              // how many of these are done
-	Step       string           `json:"step,omitempty"`    // the last one that began
-	Journal    string           `json:"journal,omitempty"` // its path on this machine
-	Doubt      string           `json:"doubt,omitempty"`   // which clusters have recorded it, if most have not
+	Done       int              `json:"done"`              // completed steps
+	Step       string           `json:"step,omitempty"`    // the last step that started
+	Journal    string           `json:"journal,omitempty"` // the path on this machine
+	Doubt      string           `json:"doubt,omitempty"`   // the clusters that recorded the run, if they are a minority
 
-	onlyPlanned bool // it ended early, and did not record how far it got with its changes
+	onlyPlanned bool // the run ended early without recording its progress
 }
 
-// NewHistory collects what is known about runs. journal returns the path of a run's journal.
+// NewHistory converts recorded runs for output. journal returns the path of a run's journal.
 func NewHistory(deployment string, silent []string, runs []regions.KnownRun, now time.Time, journal func(run string) string) History {
 	out := History{FormatVersion: planner.FormatVersion, Deployment: deployment, Silent: silent, Runs: []Run{}}
 	for _, r := range runs {
@@ -81,7 +81,7 @@ func (r *Run) noteProgress(progress map[regions.Change]regions.ChangeProgress) {
 	}
 }
 
-// brief names the changes that the run started: all irreversible ones, and others up to a total of most.
+// brief names the changes that the run started: all irreversible ones, and others up to the limit.
 func (r Run) brief(most int) string {
 	var shown []string
 	more := 0
@@ -128,10 +128,9 @@ func (h History) Text(w io.Writer, style Style) {
 	style.headedTable(w, "  ", rows)
 }
 
-// shownChanges is how many changes of a run fit beside others.
 const shownChanges = 3
 
-// what says what the run set out to change, and who started it; where that is not known, by which command.
+// what falls back to the command if no changes are recorded.
 func (r Run) what() string {
 	what := told(r.Command)
 	if len(r.Changes) > 0 {
@@ -182,7 +181,7 @@ func (r Run) took() string {
 	return time.Duration(r.Seconds * float64(time.Second)).Round(time.Second).String()
 }
 
-// state says how the run ended, or that it did not, and how far it came in the given form.
+// state returns the run's state and, unless it is done, its progress.
 func (r Run) state(style Style, far string) string {
 	code := map[string]string{"done": green, "running": bold, "failed": red, "dead": red}[r.State]
 	if code == "" {
@@ -198,7 +197,7 @@ func (r Run) state(style Style, far string) string {
 	return text
 }
 
-// told returns recorded text as part of a line. It is empty if nothing was recorded.
+// told escapes untrusted text for use within a line. An empty text stays empty.
 func told(text string) string {
 	if text == "" {
 		return ""

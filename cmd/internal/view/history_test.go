@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// widths are those of a small terminal and of a wide one.
 func widths() []int { return []int{80, 160} }
 
 func TestHistoryText(t *testing.T) {
@@ -42,8 +41,8 @@ func TestHistoryText(t *testing.T) {
 		run(20, "quorate restart", regions.OutcomeInterrupted, regions.Change{Kind: regions.ChangeRestarted, Where: "usw1"}),
 		run(30, "quorate certs renew", regions.OutcomeDone, regions.Change{Kind: regions.ChangeCertificates}),
 		run(35, "quorate apply", regions.OutcomeDone, version, regions.Change{Kind: regions.ChangeResources}, growth("apne1"),
-			removal("use1"), removal("usw1"), removal("euw1"), removal("euw4")), // no removal is cut off
-		run(40, "quorate apply", regions.OutcomeDone), // of a former version
+			removal("use1"), removal("usw1"), removal("euw1"), removal("euw4")), // removals are never truncated
+		run(40, "quorate apply", regions.OutcomeDone), // recorded by an older version
 		run(50, "quorate apply", regions.OutcomeDone, regions.Change{Kind: regions.ChangeInstalled, To: "v25.4.3"}),
 	}
 	h := NewHistory("bank", nil, runs, now, func(string) string { return "" })

@@ -10,27 +10,27 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// live is a display below the narration of a run. It is redrawn every second, and when something changes.
+// live is the status area below a run's progress lines. It is redrawn every second and on every event.
 type live struct {
 	program *tea.Program
 	screen  *Screen
 	ended   sync.WaitGroup
 }
 
-// startLive begins to draw on the screen's terminal. It reads no keys, so interrupts stay signals.
+// startLive does not read the keyboard, so Ctrl-C remains a signal.
 func startLive(screen *Screen, style Style, state *runState, now func() time.Time) *live {
 	l := &live{screen: screen}
 	l.program = tea.NewProgram(liveModel{style: style, state: state, now: now, height: defaultHeight},
 		tea.WithInput(nil), tea.WithOutput(screen.file), tea.WithoutSignalHandler())
 	l.ended.Go(func() {
-		_, _ = l.program.Run() // a terminal that went away ends the display, not the run
+		_, _ = l.program.Run() // a closed terminal ends the display, not the run
 		screen.show(nil)
 	})
 	screen.show(l.print)
 	return l
 }
 
-// print puts a line above the display, in order. (Program.Println would wait forever for a program that has ended.)
+// print prints text above the display, in order. Program.Println would block forever once the program has exited.
 func (l *live) print(text string) {
 	style := Style{Width: l.screen.columns()}
 	var broken strings.Builder
@@ -40,7 +40,7 @@ func (l *live) print(text string) {
 	l.program.Send(tea.Println(strings.TrimSuffix(broken.String(), "\n"))())
 }
 
-// event updates the display with an event, and prints its line above.
+// event updates the display and prints the event's line above it.
 func (l *live) event(e rollout.Event, line string) {
 	if line != "" {
 		l.print(line)
@@ -63,7 +63,6 @@ type (
 	tickMessage time.Time
 )
 
-// liveModel is the display's state.
 type liveModel struct {
 	style  Style
 	state  *runState

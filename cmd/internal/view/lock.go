@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Lock says which runs keep others out of the clusters of a deployment.
+// Lock shows which run holds the lock in each cluster.
 type Lock struct {
 	FormatVersion string        `json:"format_version"`
 	Deployment    string        `json:"deployment"`
@@ -26,7 +26,7 @@ type ClusterLock struct {
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-// NewLock collects the locks of the clusters that answered.
+// NewLock collects the locks of the reachable clusters.
 func NewLock(deployment string, states []regions.ClusterState) Lock {
 	out := Lock{FormatVersion: planner.FormatVersion, Deployment: deployment, Clusters: []ClusterLock{}}
 	for _, state := range states {

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Notes is a log for people who watch a command: one short line per record, between the other messages. It shows only the last
-// cause of an error; a log of key=value pairs has everything.
+// Notes is a slog handler for interactive use, which prints each record as one short note. It shows only the root cause of an error.
 type Notes struct {
 	out   *notesOut
 	style Style
@@ -28,7 +27,7 @@ type notesOut struct {
 
 var _ slog.Handler = Notes{}
 
-// NewNotes returns a log for records of at least the given level.
+// NewNotes returns a handler for records at or above the given level.
 func NewNotes(out io.Writer, style Style, level slog.Level) Notes {
 	return Notes{out: &notesOut{to: out}, style: style, level: level}
 }
@@ -42,7 +41,7 @@ func (n Notes) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return n
 }
 
-// WithGroup changes nothing: a line for people has no groups.
+// WithGroup ignores the group.
 func (n Notes) WithGroup(string) slog.Handler { return n }
 
 // Handle prints a record.
@@ -61,7 +60,7 @@ func (n Notes) Handle(_ context.Context, r slog.Record) error {
 		return true
 	}
 	if at := slices.IndexFunc(n.attrs, func(a slog.Attr) bool { return a.Key == "cluster" }); at >= 0 {
-		add(n.attrs[at]) // other attributes of all records are for people who collect logs
+		add(n.attrs[at]) // other shared attributes are only useful in structured logs
 	}
 	r.Attrs(add)
 	text := about + regions.OneLine(r.Message)
@@ -74,7 +73,6 @@ func (n Notes) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// lastCause returns the innermost wrapped error, without what was being attempted.
 func lastCause(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)

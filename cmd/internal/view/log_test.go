@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A problem beside a run is one line for people, without the address, the request and the time.
+// The line omits the URL, the request and the time.
 func TestNotes(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(NewNotes(&out, Style{}, slog.LevelWarn)).With("cluster", "euw1")

@@ -10,13 +10,13 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Loss shows a rehearsal in which something is lost, with all runs that it takes.
+// Loss prints a rehearsal with a simulated failure, including any re-runs.
 type Loss struct {
 	*Rehearsal
 	runs int
 }
 
-// NewLoss continues the output of a rehearsal.
+// NewLoss continues the output of r.
 func NewLoss(r *Rehearsal) *Loss { return &Loss{Rehearsal: r} }
 
 // Event shows one event.
@@ -33,10 +33,10 @@ func (l *Loss) Event(e rollout.Event) {
 	}
 }
 
-// End says how the loss ended.
+// End prints the result of the simulated failure.
 func (l *Loss) End(plan *planner.Plan, o fleet.Outcome) {
 	if l.json {
-		_ = json.NewEncoder(l.out).Encode(lossLine(o)) // a lost output is noticed at the command's end
+		_ = json.NewEncoder(l.out).Encode(lossLine(o)) // write errors are reported when the command exits
 		return
 	}
 	text := "Simulated the loss of " + o.Loss.Title() + " " + moment(plan, o) + ". " + Service(o)
@@ -50,7 +50,6 @@ func (l *Loss) End(plan *planner.Plan, o fleet.Outcome) {
 	l.style.text(l.out, text, narrationHang)
 }
 
-// lossLine returns an outcome in the form of its JSON line.
 func lossLine(o fleet.Outcome) any {
 	return struct {
 		FormatVersion string `json:"format_version"`
@@ -59,7 +58,6 @@ func lossLine(o fleet.Outcome) any {
 	}{planner.FormatVersion, "loss", o}
 }
 
-// moment says during which step something was lost.
 func moment(plan *planner.Plan, o fleet.Outcome) string {
 	at := slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.ID == o.Step })
 	if at < 0 {
@@ -68,7 +66,7 @@ func moment(plan *planner.Plan, o fleet.Outcome) string {
 	return fmt.Sprintf("at step %d/%d (%s)", at+1, len(plan.Steps), plan.Steps[at].Summary)
 }
 
-// Service says whether the database stayed available.
+// Service reports whether the database kept quorum.
 func Service(o fleet.Outcome) string {
 	switch {
 	case o.Exposure == nil:
@@ -79,7 +77,7 @@ func Service(o fleet.Outcome) string {
 	return fmt.Sprintf("The database kept quorum. Lowest fault tolerance: %s.", o.Exposure)
 }
 
-// Losses prints a line for each loss at its worst moment, the worst first. tried is the number of trials at all moments.
+// Losses prints the worst case of each failure, most severe first. trials is the number of simulated scenarios.
 func Losses(t Terms, plan *planner.Plan, outcomes []fleet.Outcome, tried int) {
 	if t.JSON {
 		for _, o := range outcomes {
@@ -104,7 +102,6 @@ func Losses(t Terms, plan *planner.Plan, outcomes []fleet.Outcome, tried int) {
 	t.Style.headedTable(t.Out, "  ", rows)
 }
 
-// differ reports whether a table would show two outcomes differently.
 func differ(a, b fleet.Outcome) bool {
 	return a.Step != b.Step || a.Stuck != b.Stuck || (a.Exposure == nil) != (b.Exposure == nil) || Briefly(a.Outage) != Briefly(b.Outage) ||
 		Briefly(a.Late) != Briefly(b.Late)

@@ -28,7 +28,7 @@ func MatrixJSON(w io.Writer, d matrix.Document) error {
 	}{planner.FormatVersion, d.Asked() && !d.Wrong(), d})
 }
 
-// Matrix prints the matrix for people: a row for each place that was asked, and a column for the names of each cluster.
+// Matrix prints one row per query location and one column per cluster.
 func Matrix(w io.Writer, s Style, d matrix.Document) {
 	fmt.Fprintf(w, "%s\n", s.paint(bold, "DNS records of "+d.Deployment+" in "+d.Zone))
 	for columns := d.Columns; len(columns) > 0; {
@@ -60,7 +60,6 @@ func matrixRows(s Style, d matrix.Document, columns []string) (rows [][]string, 
 	return rows, fit
 }
 
-// matrixLast sums up the result, and says which names were not asked for.
 func matrixLast(s Style, d matrix.Document) string {
 	switch {
 	case d.Wrong():
@@ -107,10 +106,10 @@ func cellText(s Style, r matrix.Row, column string) string {
 	return s.paint(green, text)
 }
 
-// shownHoles is how many wrong answers of one place are shown to people.
+// shownHoles applies to each location.
 const shownHoles = 12
 
-// matrixHoles lists the places that could not be asked, and then the wrong answers of the others, place by place.
+// matrixHoles lists the locations that could not be queried, then the wrong answers by location.
 func matrixHoles(w io.Writer, s Style, d matrix.Document) {
 	if dead(d) > 0 {
 		s.heading(w, "Could not be queried")
@@ -138,7 +137,7 @@ func matrixHoles(w io.Writer, s Style, d matrix.Document) {
 	}
 }
 
-// holes writes the names in a table beside what is wrong with them, or, if the names take most of the width, in lines that are wrapped.
+// holes prints a table, or wrapped lines if the names take most of the width.
 func (s Style) holes(w io.Writer, rows [][]string) {
 	if s.Width == 0 || columnWidths(rows)[0] <= s.Width*2/3 {
 		s.table(w, rows)
@@ -149,7 +148,7 @@ func (s Style) holes(w io.Writer, rows [][]string) {
 	}
 }
 
-// holeText says what the answer is, and what it should be. For long lists it only shows the difference.
+// holeText shows the actual and expected values, or only the difference for long lists.
 func holeText(h matrix.Hole) string {
 	switch {
 	case h.Why != "":
@@ -167,7 +166,7 @@ func holeText(h matrix.Hole) string {
 	return h.Type + " " + strings.Join(parts, ", and ")
 }
 
-// listed returns the values of an answer, or says that there are none. A long list becomes a number.
+// listed prints addresses in full, and counts multiple records of other types.
 func listed(kind string, values []string) string {
 	switch {
 	case len(values) > 0 && kind == "address":

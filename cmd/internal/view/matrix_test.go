@@ -82,7 +82,7 @@ func lastLine(text string) string {
 	return text[strings.LastIndex(text, "\n")+1:]
 }
 
-// Names that were not asked for are not called correct.
+// Names that were not queried are not reported as correct.
 func TestMatrixLastLine(t *testing.T) {
 	t.Parallel()
 	row := matrix.Row{From: "a", Cells: map[string]matrix.Cell{"use1": {Right: 1, Asked: 1}}}
@@ -156,7 +156,7 @@ func TestMatrixJSON(t *testing.T) {
 	if err := MatrixJSON(&out, d); err != nil || out.String() != want {
 		t.Errorf("%v got:\n%s\nwant:\n%s", err, out.String(), want)
 	}
-	out.Reset() // if nothing was asked for, nothing is proven
+	out.Reset() // without any query, the result is not right
 	if err := MatrixJSON(&out, matrix.Document{Columns: []string{}, Rows: []matrix.Row{}}); err != nil ||
 		!strings.Contains(out.String(), `"right": false`) || !strings.Contains(out.String(), `"holes": []`) {
 		t.Errorf("%v %s", err, out.String())

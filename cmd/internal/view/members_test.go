@@ -27,7 +27,7 @@ const (
 		"  survive: {failure: region, whileUpdating: none}"
 )
 
-// sized returns what is wanted of a database with so many replicas in each of three regions.
+// sized returns the input for a database with the given replica counts in three regions.
 func sized(t *testing.T, database string, replicas [3]int) planner.Input {
 	t.Helper()
 	text := strings.Replace(otherTopology, "profile: cockroachdb\n  image: cockroachdb/cockroach:VERSION", database, 1)
@@ -41,12 +41,12 @@ func sized(t *testing.T, database string, replicas [3]int) planner.Input {
 	return d.Wanted()
 }
 
-// Plans that change members as people read them, what history tells of them, and what their runs show meanwhile.
+// This covers the plan, the history entry and the health events of each membership change.
 func TestMembersComeAndGo(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		database      string
-		before, after [3]int // without any afterwards, the first replica is replaced
+		before, after [3]int // if after is zero, the first replica is replaced
 		changes       string
 		leave         int
 	}{
@@ -83,8 +83,8 @@ func TestMembersComeAndGo(t *testing.T) {
 	}
 }
 
-// watchLeaving runs a plan. Replicas that leave are in its pictures as long as they are there, and their going is never shown as a
-// loss of the quorum.
+// watchLeaving runs a plan, and checks that departing replicas appear while they exist and that their removal never shows as a loss of
+// quorum.
 func watchLeaving(t *testing.T, model *fleet.Fleet, in planner.Input, plan *planner.Plan) {
 	t.Helper()
 	var pictures []*rollout.Health

@@ -25,10 +25,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// forged is what somebody writes who wants to fake a line of output.
+// forged tries to fake a line of output.
 const forged = "x\nFORGED: 0 to create\r\x1b[2J\u202e\u2028FORGED\u0085"
 
-// stays fails if a text has a line that somebody else began, or anything that steers a terminal.
+// stays also rejects terminal control characters.
 func stays(t *testing.T, where, text string) {
 	t.Helper()
 	for line := range strings.SplitSeq(text, "\n") {
@@ -57,7 +57,7 @@ spec:
     - {name: north, clusters: [{name: n1, replicas: 3, zones: [a, b, c]}]}
 `
 
-// upgrade returns a running database together with the next wanted state.
+// upgrade returns the input for upgrading a running simulated database.
 func upgrade(t *testing.T) planner.Input {
 	t.Helper()
 	wanted := func(version string) planner.Input {
@@ -74,8 +74,8 @@ func upgrade(t *testing.T) planner.Input {
 	return model.Observe(after)
 }
 
-// words visits every place below a value that can contain text, each kind of place once: it puts a forged text there, calls
-// visit, and restores the value. Empty lists, maps and pointers get an element with forged text.
+// words visits each path in a value that can hold a string once: it stores injectedText there, calls visit, and restores the value. Empty
+// slices, maps and pointers get an element.
 type words struct {
 	seen  map[string]bool
 	visit func(at string)
@@ -137,7 +137,7 @@ func (w words) try(at string, v reflect.Value) {
 	v.Set(before)
 }
 
-// forgedValue returns a value of the type in which every text is forged.
+// forgedValue returns a value of the type in which every string is injectedText.
 func forgedValue(of reflect.Type, depth int) reflect.Value {
 	v := reflect.New(of).Elem()
 	switch {
@@ -166,7 +166,7 @@ func forgedValue(of reflect.Type, depth int) reflect.Value {
 	return v
 }
 
-// Whatever a cluster, a record or a base contains cannot end a line of a plan, a status, a refusal of a saved plan or an account.
+// No text from a cluster, a state ConfigMap or a base can start a line in a plan, a status or a stale plan's error.
 func TestNobodyElseBeginsALine(t *testing.T) {
 	t.Parallel()
 	in := upgrade(t)
@@ -196,7 +196,7 @@ func TestNobodyElseBeginsALine(t *testing.T) {
 	}
 }
 
-// Nor can what a driver, a kubelet or the database says about disks.
+// This covers text from storage drivers, kubelets and the database.
 func TestNobodyElseBeginsALineAboutDisks(t *testing.T) {
 	t.Parallel()
 	in := upgrade(t)
@@ -221,7 +221,6 @@ func TestNobodyElseBeginsALineAboutDisks(t *testing.T) {
 	assert.Assert(t, shown >= 6, "forged text was shown in only %d places", shown)
 }
 
-// A value that is longer than a comment may be is cut, so that there is room for the plan.
 func TestLongValuesAreCut(t *testing.T) {
 	t.Parallel()
 	in := upgrade(t)
@@ -237,7 +236,7 @@ func TestLongValuesAreCut(t *testing.T) {
 	assert.Assert(t, out.Len() < 20_000, "the plan has %d bytes", out.Len())
 }
 
-// The same applies to recorded runs, and to a run that is shown as it happens.
+// This covers recorded runs and live progress.
 func TestNobodyElseBeginsALineOfARun(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)

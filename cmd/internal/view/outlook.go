@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Foreseen is a line about a run to come.
+// Foreseen is one labelled prediction about a run.
 type Foreseen struct{ About, Text string }
 
-// OutlookLines say what people want to know before they let a plan run: how long it takes, for whom it waits, and how to undo it.
+// OutlookLines describes how long a plan takes, what it waits for, and how to undo it.
 func OutlookLines(o *planner.Outlook) []Foreseen {
 	if o == nil {
 		return nil
@@ -28,7 +28,7 @@ func OutlookLines(o *planner.Outlook) []Foreseen {
 	return lines
 }
 
-// Outlook shows these lines.
+// Outlook prints the plan's OutlookLines.
 func Outlook(w io.Writer, s Style, p *planner.Plan) {
 	const column = len("Duration:  ")
 	last := ""
@@ -42,7 +42,6 @@ func Outlook(w io.Writer, s Style, p *planner.Plan) {
 	}
 }
 
-// takes says how long a plan takes, and what that counts on.
 func takes(l planner.Length) string {
 	text := strings.Join(append([]string{About(time.Duration(l.Seconds) * time.Second)}, l.Open...), " plus ")
 	start := Briefly(time.Duration(l.Start) * time.Second)
@@ -55,7 +54,7 @@ func takes(l planner.Length) string {
 	return text
 }
 
-// About rounds a duration for people who plan their night.
+// About rounds a duration to a phrase such as "about 5 minutes".
 func About(d time.Duration) string {
 	const minute, hour = time.Minute, time.Hour
 	switch {
@@ -71,7 +70,7 @@ func About(d time.Duration) string {
 	return "about " + count(int((d+12*hour)/(24*hour)), "day", "days")
 }
 
-// clockOf formats the time at which a window opens or closes, in the window's own time zone.
+// clockOf uses the maintenance window's own time zone.
 func clockOf(t time.Time) string { return t.Format("Mon 15:04 MST") }
 
 func waitsFor(a planner.Await) string {

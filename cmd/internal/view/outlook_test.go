@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// What stands above the question: one line for each thing that people want to know, in every case that there is.
 func TestOutlook(t *testing.T) {
 	berlin := time.FixedZone("CET", 3600)
 	opens := time.Date(2026, 3, 3, 22, 0, 0, 0, berlin)
@@ -47,7 +46,7 @@ func TestOutlook(t *testing.T) {
 	golden.Assert(t, out.String(), "outlook.golden")
 }
 
-// Every pair of what can be lost during a step and after it reads as people say it.
+// This covers every combination of fault tolerance during and after a step.
 func TestExposureOfAStep(t *testing.T) {
 	none := &regions.Exposure{Slack: -1}
 	all := []*regions.Exposure{none}

@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// picture returns the live display: how far the run is, every replica of every cluster, what could fail safely now, and what
-// the run waits for. It has at most height lines.
+// picture renders the live display in at most height lines: progress, replicas, fault tolerance and running steps.
 func (r *runState) picture(s Style, now time.Time, height int) string {
 	top := []string{"", s.headline(r, now)}
 	bottom := r.footing(s, now)
@@ -19,7 +18,6 @@ func (r *runState) picture(s Style, now time.Time, height int) string {
 	return strings.Join(lines[:min(len(lines), max(height, 1))], "\n")
 }
 
-// broken wraps a text, and cuts it after the given number of lines.
 func (s Style) broken(line string, hang, most int) []string {
 	var text strings.Builder
 	s.text(&text, line, hang)
@@ -36,7 +34,7 @@ func (s Style) headline(r *runState, now time.Time) string {
 
 func steps(r *runState) string { return fmt.Sprintf("%d of %d steps done", r.ended, r.total) }
 
-// footing returns the exposure and the running steps.
+// footing returns the fault tolerance and the running steps.
 func (r *runState) footing(s Style, now time.Time) []string {
 	var lines []string
 	if r.health != nil {
@@ -58,7 +56,7 @@ func (r *runState) footing(s Style, now time.Time) []string {
 	return lines
 }
 
-// exposure says what could fail safely now, and whether that is less than promised.
+// exposure highlights a fault tolerance below the survival goal.
 func (r *runState) exposure(s Style) string {
 	e := r.health.Exposure
 	text := e.String()
@@ -79,8 +77,7 @@ func (r *runState) exposure(s Style) string {
 // Briefly formats a duration in whole seconds.
 func Briefly(d time.Duration) string { return max(0, d).Round(time.Second).String() }
 
-// replicaLines returns one line per cluster, and a legend for the signs. If there are more clusters than lines, those with all
-// replicas serving are summed up.
+// replicaLines returns the replicas of each cluster. If they exceed the limit, healthy clusters are summarised.
 func (r *runState) replicaLines(s Style, most int) []string {
 	if r.health == nil {
 		return []string{"", "  Reading cluster state..."}
@@ -98,7 +95,7 @@ func (r *runState) replicaLines(s Style, most int) []string {
 	return append(out, told...)
 }
 
-// apart separates clusters that need attention from those with all replicas serving.
+// apart returns the clusters that need attention, and a summary of the others.
 func apart(rows []clusterRow) (shown []clusterRow, told []string) {
 	whole, replicas := 0, 0
 	for _, row := range rows {
@@ -150,7 +147,6 @@ func (s Style) folded(parts []string, hang int) []string {
 	return lines
 }
 
-// clusterRow has the replicas of one cluster.
 type clusterRow struct {
 	region, cluster string
 	replicas        []rollout.ReplicaHealth
@@ -172,7 +168,6 @@ func clusterRows(h *rollout.Health) []clusterRow {
 	return rows
 }
 
-// signs returns a sign and a name for each replica, with a word if it does not serve.
 func (row clusterRow) signs(s Style, pending func(regions.ReplicaID) bool) []string {
 	var parts []string
 	for _, replica := range row.replicas {
@@ -203,7 +198,6 @@ func (s Style) replica(r rollout.ReplicaHealth, pending bool) string {
 	return s.paint(red, s.sign("✗", "x")+" "+r.ID.Pod()+" "+state)
 }
 
-// aligned joins cells into lines with aligned columns.
 func aligned(rows [][]string) []string {
 	widths := columnWidths(rows)
 	var out []string

@@ -16,7 +16,7 @@ import (
 
 var pictureTime = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// sampleRun returns an update under way with every kind of replica.
+// sampleRun returns an update in progress with a replica in every state.
 func sampleRun() *runState {
 	r := &runState{deployment: "bank", promise: regions.FailureZone}
 	health := &rollout.Health{Exposure: regions.Exposure{Survives: map[regions.Failure]bool{"node": true}, Slack: 1}}
@@ -94,7 +94,7 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-// The display fits any number of clusters and any height of the terminal. What needs attention comes first, and the rest is counted.
+// Clusters that need attention come first, and the others are counted.
 func TestPictureFits(t *testing.T) {
 	r := sampleRun()
 	for i := range 97 {
@@ -116,13 +116,12 @@ func TestPictureFits(t *testing.T) {
 	}
 }
 
-// If nothing was printed for a while, a line says how far the run is; otherwise not.
 func TestHeartbeat(t *testing.T) {
 	var out, narration bytes.Buffer
 	now := pictureTime
 	p := NewProgress(Terms{Out: &out, Err: &narration, Now: func() time.Time { return now }}, samplePlan())
 	defer p.Close()
-	p.beatIfDue(now.Add(time.Hour)) // the run has not begun
+	p.beatIfDue(now.Add(time.Hour)) // the run has not started
 	p.Event(rollout.Event{Type: rollout.EventRunStart, Time: now, Total: 3})
 	p.Event(rollout.Event{Type: rollout.EventStepStart, Time: now, Step: "s", Number: 1, Total: 3, Message: "Update use1/bank-2"})
 	p.Event(rollout.Event{Type: rollout.EventHealth, Time: now, Health: sampleRun().health})
@@ -134,7 +133,7 @@ func TestHeartbeat(t *testing.T) {
 	golden.Assert(t, narration.String()+out.String(), "heartbeat.golden")
 }
 
-// On a pipe a watched status is printed when it changes, but not when only the time does.
+// On a pipe, a change of the time alone prints nothing.
 func TestWatchingTellsChanges(t *testing.T) {
 	for _, asJSON := range []bool{false, true} {
 		var out bytes.Buffer
@@ -143,7 +142,7 @@ func TestWatchingTellsChanges(t *testing.T) {
 		workScenes()["updating"].edit(scene)
 		status := scene.status()
 		for i := range 4 {
-			status.Time = status.Time.Add(time.Minute) // and with it the time that is left
+			status.Time = status.Time.Add(time.Minute) // also changes the estimated time remaining
 			scene.renewed(status.Time)
 			if i == 2 {
 				status.DatabaseID = "d1"

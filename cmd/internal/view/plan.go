@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Plan prints a plan for people: what was seen, what changes, the steps with what they disrupt and what may fail meanwhile, and
-// a summary. A plan without changes opens with the summary.
+// Plan prints a plan as text: the clusters, the changes, the steps with their fault tolerance, and a summary. An empty plan starts with
+// the summary.
 func Plan(w io.Writer, s Style, p *planner.Plan) {
 	if p.Empty() {
 		s.text(w, s.paint(bold, planSummary(p)), 0)
@@ -54,7 +54,6 @@ func PlanLine(w io.Writer, p *planner.Plan) error {
 	return json.NewEncoder(w).Encode(line)
 }
 
-// short shortens a digest, but leaves enough to distinguish plans.
 func short(digest string) string {
 	const shown = len("sha256:") + 12
 	if len(digest) > shown {
@@ -94,13 +93,12 @@ func planClusters(w io.Writer, s Style, p *planner.Plan) {
 	s.table(w, rows)
 }
 
-// ChangeGroup is one change that is the same in several clusters.
+// ChangeGroup is a change that is identical in several clusters.
 type ChangeGroup struct {
 	Clusters []string
 	Change   planner.ObjectChange
 }
 
-// planSettings shows what changes in the database itself.
 func planSettings(w io.Writer, s Style, settings []planner.SettingChange) {
 	if len(settings) == 0 {
 		return
@@ -116,7 +114,6 @@ func planSettings(w io.Writer, s Style, settings []planner.SettingChange) {
 	}
 }
 
-// whence names the namespace of a deleted object.
 func whence(c planner.ObjectChange) string {
 	if c.Action != planner.ActionDelete || c.Object.Namespace == "" {
 		return ""
@@ -155,7 +152,7 @@ func GroupChanges(changes []planner.ObjectChange) []ChangeGroup {
 func planNames(w io.Writer, s Style, p *planner.Plan) {
 	primaries := p.DNS.Primaries
 	if p.Empty() {
-		primaries = nil // then nothing is written to them
+		primaries = nil // an empty plan sends no updates
 	}
 	if len(p.DNS.Changes)+len(primaries) == 0 {
 		return
@@ -194,7 +191,6 @@ func planSteps(w io.Writer, s Style, p *planner.Plan) {
 	s.table(w, s.joined(rows))
 }
 
-// places returns the number of a step together with those of the steps shown in its line.
 func places(first, more int) string {
 	if more == 0 {
 		return fmt.Sprintf("%2d", first)
@@ -202,7 +198,7 @@ func places(first, more int) string {
 	return fmt.Sprintf("%2d–%d", first, first+more)
 }
 
-// follow has the health check and the soak after a step, which are shown in its line.
+// follow are the health check and soak after a step, which share its line.
 type follow struct {
 	text     string
 	steps    int
@@ -237,7 +233,7 @@ func planRefusals(w io.Writer, s Style, p *planner.Plan) {
 	s.heading(w, "Refused")
 	for i, r := range p.Refusals {
 		if i > 0 && p.Refusals[i-1].Code == r.Code && p.Refusals[i-1].Cluster == r.Cluster {
-			continue // it is counted with the first of its kind
+			continue // counted with the first refusal that has this code
 		}
 		more := 0
 		for _, next := range p.Refusals[i+1:] {

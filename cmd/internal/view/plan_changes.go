@@ -96,7 +96,7 @@ func isDNSConfig(p *planner.Plan, c planner.ObjectChange) bool {
 	})
 }
 
-// planDNSConfig sums up such changes in one line.
+// planDNSConfig summarises the generated DNS server changes in one line.
 func planDNSConfig(w io.Writer, s Style, changes []planner.ObjectChange) {
 	if len(changes) == 0 {
 		return

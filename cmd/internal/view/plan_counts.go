@@ -8,12 +8,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// planCounts is the summary of a plan that can run: what happens to objects, and what happens to replicas.
+// planCounts summarises the changes to objects and replicas of a runnable plan.
 func planCounts(p *planner.Plan) string {
 	return "Plan: " + strings.TrimPrefix(p.Brief(), "Objects: ")
 }
 
-// tally counts what the steps of a plan do.
 type tally struct {
 	started, updated, restarted, replaced, removed, stopped, disrupted int // replicas
 	expanded, recreated, credentials                                   int // PVCs, StatefulSets, tokens
@@ -64,7 +63,7 @@ func (t *tally) add(step planner.Step) {
 	}
 }
 
-// counted returns a clause such as "3 PVCs expanded"; empty if n is 0.
+// counted returns a clause such as "3 PVCs expanded", or "" if n is 0.
 func counted(n int, noun, predicate string) string {
 	if n == 0 {
 		return ""

@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// planPutOff lists the steps that are put off, grouped by reason.
 func planPutOff(w io.Writer, s Style, p *planner.Plan) {
 	if len(p.Held) == 0 {
 		return
@@ -20,7 +19,7 @@ func planPutOff(w io.Writer, s Style, p *planner.Plan) {
 	}
 }
 
-// bringBack suggests to bring evacuated regions back, which can help at once if other regions have failed since.
+// bringBack suggests restoring evacuated regions, which helps immediately if other regions have failed since.
 func (s Style) bringBack(w io.Writer, evacuated []string, quorum bool) {
 	if len(evacuated) == 0 {
 		return
@@ -53,7 +52,6 @@ func putOffGroups(putOff []planner.Held) []putOffGroup {
 	return out
 }
 
-// putOffSummary counts the steps that are put off. It is empty if there are none.
 func putOffSummary(p *planner.Plan) string {
 	switch n := len(p.Held); n {
 	case 0:

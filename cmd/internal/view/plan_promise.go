@@ -12,10 +12,9 @@ import (
 // notInitialised stands in for the fault tolerance during a first installation.
 const notInitialised = "not applicable until the database is initialised"
 
-// marginLegend defines the term for readers who have not seen it.
 const marginLegend = "Quorum margin: how many more voting replicas can fail without losing quorum."
 
-// planPromise shows the survival goal, which is a target, apart from the fault tolerance, which is a fact.
+// planPromise shows the survival goal, which is a target, separately from the fault tolerance, which is a fact.
 func planPromise(w io.Writer, s Style, p *planner.Plan) {
 	s.heading(w, "Fault tolerance")
 	goal := p.Promise

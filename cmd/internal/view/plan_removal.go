@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// planRemoval opens a plan with what it removes permanently.
+// planRemoval prints what the plan removes permanently.
 func planRemoval(w io.Writer, s Style, removal *planner.Removal) {
 	if removal == nil {
 		return

@@ -38,7 +38,6 @@ func clustersAre(names []string, state string) string {
 	return "clusters " + strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1] + " are " + state
 }
 
-// emptySummary is the summary of a plan without steps.
 func emptySummary(p *planner.Plan, silent string) string {
 	switch {
 	case silent != "":

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/planner/preflight"
 )
 
-// preflightDocument is the JSON of a preflight.
 type preflightDocument struct {
 	FormatVersion string              `json:"format_version"`
 	Deployment    string              `json:"deployment"`
@@ -33,7 +32,7 @@ func PreflightJSON(w io.Writer, deployment string, found []preflight.Finding, pa
 	})
 }
 
-// Preflight prints the findings as a table, and below it what to do about the problems.
+// Preflight prints the findings as a table, followed by suggested fixes.
 func Preflight(w io.Writer, style Style, found []preflight.Finding) {
 	colours := map[preflight.Level]string{preflight.OK: green, preflight.Warning: yellow, preflight.Failed: red}
 	counts := map[preflight.Level]int{}
@@ -60,7 +59,7 @@ func Preflight(w io.Writer, style Style, found []preflight.Finding) {
 		counts[preflight.Failed])
 }
 
-// hints returns what to do, each hint once with all its clusters, in the order of the findings.
+// hints returns each hint once with its clusters, in the order of the findings.
 func hints(found []preflight.Finding) []string {
 	type hint struct{ check, text string }
 	var order []hint

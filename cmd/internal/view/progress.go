@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Progress shows a run as it happens: on a terminal as a live display below the narration, elsewhere as lines of narration, or
-// as lines of JSON on standard output.
+// Progress shows a run as it happens: as progress lines with a live display on a terminal, as plain lines elsewhere, or as JSON lines on
+// standard output.
 type Progress struct {
 	mu       sync.Mutex
 	out, err io.Writer
@@ -24,32 +24,32 @@ type Progress struct {
 	now      func() time.Time
 	state    runState
 	live     *live
-	last     time.Time     // of the last line
-	stop     chan struct{} // ends the heartbeat; nil once it was closed
+	last     time.Time
+	stop     chan struct{} // stops the heartbeat; nil once closed
 	ended    sync.WaitGroup
 
 	plan      *planner.Plan
-	operation string          // what the summary calls the run
+	operation string          // the run's name in the summary
 	skipped   map[string]bool // steps that were done before this run
 }
 
-// Terms say where and how a run is shown.
+// Terms controls where and how a run is printed.
 type Terms struct {
-	Out  io.Writer // data: the summary, or lines of JSON
-	Err  io.Writer // narration
+	Out  io.Writer // the summary, or JSON lines
+	Err  io.Writer // progress messages
 	JSON bool
-	// Style is the style of the narration. Screen is its terminal, or nil if there is none.
+	// Style applies to progress messages. Screen is their terminal, or nil.
 	Style  Style
 	Screen *Screen
 	Now    func() time.Time
-	// Rollback says that the run is a rollback, which its plan does not show.
+	// Rollback marks the run as a rollback, which its plan does not show.
 	Rollback bool
 }
 
-// Heartbeat is the longest time without any narration during a run.
+// Heartbeat is the longest time without a progress line during a run.
 const Heartbeat = 30 * time.Second
 
-// NewProgress returns the narrator of a plan's run. It must be closed.
+// NewProgress returns a printer for a plan's run. The caller must close it.
 func NewProgress(t Terms, plan *planner.Plan) *Progress {
 	p := &Progress{
 		out: t.Out, err: t.Err, style: t.Style, json: t.JSON, now: t.Now, last: t.Now(), stop: make(chan struct{}),
@@ -67,7 +67,7 @@ func NewProgress(t Terms, plan *planner.Plan) *Progress {
 	return p
 }
 
-// Event shows one event. A reader that went away is no reason to stop a run, so failed writes are ignored: the journal has everything.
+// Event prints one event. Write errors are ignored, because a closed pipe must not stop a run and the journal records everything.
 func (p *Progress) Event(e rollout.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +90,6 @@ func (p *Progress) Event(e rollout.Event) {
 	p.say(line)
 }
 
-// eventLine returns an event in the form of its JSON line.
 func eventLine(e rollout.Event) any {
 	return struct {
 		FormatVersion string `json:"format_version"`
@@ -105,10 +104,8 @@ func (p *Progress) say(line string) {
 	}
 }
 
-// narrationHang is the indentation of wrapped lines of narration.
 const narrationHang = 8
 
-// beat prints a sign of life if nothing was printed for a while.
 func (p *Progress) beat(stop <-chan struct{}) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -130,7 +127,6 @@ func (p *Progress) beatIfDue(now time.Time) {
 	}
 }
 
-// heartbeat says in one line how far a run is.
 func (r *runState) heartbeat(now time.Time) string {
 	parts := []string{"still running: " + steps(r)}
 	for _, s := range r.running {
@@ -146,7 +142,6 @@ func (r *runState) heartbeat(now time.Time) string {
 	return strings.Join(parts, "; ")
 }
 
-// clock returns the time since the run began, as minutes and seconds.
 func clock(d time.Duration) string {
 	d = max(0, d).Round(time.Second)
 	return fmt.Sprintf("%3d:%02d", int(d.Minutes()), int(d.Seconds())%60)
@@ -158,7 +153,7 @@ func (p *Progress) line(e rollout.Event) string {
 	switch e.Type {
 	case rollout.EventStepStart:
 		if p.live != nil {
-			return "" // the display shows it; the end of the step gets a line
+			return "" // the live display shows the running step
 		}
 		return place + "  " + e.Message
 	case rollout.EventStepWait:
@@ -171,7 +166,7 @@ func (p *Progress) line(e rollout.Event) string {
 	case rollout.EventStepSkip:
 		return place + "  " + s.paint(faint, s.sign("–", "-")+" already done: "+e.Message)
 	case rollout.EventStepFail:
-		what, _, _ := strings.Cut(e.Message, ": ") // the account at the end gives the reason
+		what, _, _ := strings.Cut(e.Message, ": ") // the final error gives the reason
 		return place + "  " + s.paint(red, s.sign("✗", "failed:")+" "+what)
 	case rollout.EventFault:
 		return place + "  " + s.paint(red, e.Message)
@@ -190,7 +185,7 @@ func took(d time.Duration) string {
 	return " (" + d.Round(100*time.Millisecond).String() + ")"
 }
 
-// Close ends the display and the heartbeat, and releases the terminal. Calling it again does nothing.
+// Close stops the display and the heartbeat, and releases the terminal. It is idempotent.
 func (p *Progress) Close() {
 	p.mu.Lock()
 	live, stop := p.live, p.stop
@@ -205,11 +200,11 @@ func (p *Progress) Close() {
 	}
 }
 
-// End finishes the output of a run. The last lines are a short summary, for callers that keep only the end of the output.
+// End closes the printer and prints a short summary last, for callers that keep only the end of the output.
 func (p *Progress) End(err error) {
 	p.Close()
 	if p.json {
-		return // the run_end event said it
+		return // the run_end event has the outcome
 	}
 	var stopped *rollout.Stopped
 	elapsed := Briefly(p.state.elapsed(p.now()))

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// ProposalText says what a first topology was made from, what is missing, and what to do next. The topology was written to the
-// file, or to standard output if file is empty.
+// ProposalText prints the clusters of a generated topology, its problems and the next step. file is empty if the topology went to
+// standard output.
 func ProposalText(w io.Writer, s Style, file string, p discover.Proposal) {
 	fmt.Fprintln(w, s.paint(bold, "Clusters"))
 	rows := [][]string{{"CLUSTER", "REGION", "ZONES", "KUBERNETES", "NODES", "REPLICAS"}}
@@ -46,7 +46,7 @@ func ProposalText(w io.Writer, s Style, file string, p discover.Proposal) {
 	}
 }
 
-// LeftOutText lists the contexts that are not in a first topology.
+// LeftOutText lists the contexts that a generated topology omits.
 func LeftOutText(left []discover.LeftOut) string {
 	var text strings.Builder
 	var rows [][]string
@@ -57,7 +57,7 @@ func LeftOutText(left []discover.LeftOut) string {
 	return text.String()
 }
 
-// ProposalJSON prints what a first topology was made from, as one document.
+// ProposalJSON prints the same information as WriteTopologyProposal, as one document.
 func ProposalJSON(w io.Writer, file string, p discover.Proposal) error {
 	doc := struct {
 		FormatVersion string             `json:"format_version"`

@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Records prints record sets in the format of a zone file (RFC 1035 §5), one line per record. Names are absolute, or, if those
-// do not fit the terminal, relative to the zone that $ORIGIN names. A comment names each cluster that does not answer, since
-// people who read the file later could not know.
+// Records prints record sets in zone file format (RFC 1035 §5). Names are absolute, or relative to $ORIGIN if they do not fit the
+// terminal. A comment names each unreachable cluster, so that later readers know that the file is incomplete.
 func Records(w io.Writer, s Style, zone string, records []dns.RecordSet, unread map[string]string) {
 	for _, cluster := range slices.Sorted(maps.Keys(unread)) {
 		fmt.Fprintf(w, "; cluster %s is unreachable: its records are omitted\n", cluster)
@@ -49,7 +48,7 @@ func recordRows(records []dns.RecordSet, name func(string) string) [][]string {
 	return rows
 }
 
-// relative returns a name as it is written below $ORIGIN (RFC 1035 §5.1). A name outside of it stays absolute.
+// relative returns a name relative to $ORIGIN (RFC 1035 §5.1). Names outside the origin stay absolute.
 func relative(name, origin string) string {
 	if name == origin {
 		return "@"
@@ -57,7 +56,6 @@ func relative(name, origin string) string {
 	return strings.TrimSuffix(name, "."+origin)
 }
 
-// lineWidth returns how many columns the rows of a table take.
 func lineWidth(rows [][]string) int {
 	widths := columnWidths(rows)
 	total := len(columnGap) * (len(widths) - 1)
@@ -76,8 +74,7 @@ func RenderedJSON(w io.Writer, directories map[string]string) error {
 	return document(w, doc)
 }
 
-// RecordsJSON prints record sets as one document. It also has the clusters that do not answer, with the reasons: their records
-// are missing.
+// RecordsJSON prints record sets as one document, with the unreachable clusters whose records are missing.
 func RecordsJSON(w io.Writer, zone string, records []dns.RecordSet, unread map[string]string) error {
 	if records == nil {
 		records = []dns.RecordSet{}

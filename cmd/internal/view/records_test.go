@@ -42,7 +42,7 @@ notbank.example.com.  10  IN  A     10.1.0.9
 		{160, sampleRecords, nil, absolute},
 		{80, sampleRecords, nil, relative},
 		{80, nil, nil, "; no replica has a pod IP yet\n"},
-		// Nothing is said about replicas that nobody could look at.
+		// The output makes no claim about the replicas of an unreachable cluster.
 		{80, nil, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n"},
 		{0, sampleRecords, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n" + absolute},
 	} {

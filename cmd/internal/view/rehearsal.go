@@ -12,20 +12,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Rehearsal shows a run on a model: one line per step, with what may fail meanwhile.
+// Rehearsal prints a simulated run: one line per step, with its fault tolerance.
 type Rehearsal struct {
 	out     io.Writer
 	style   Style
 	json    bool
 	state   runState
 	steps   map[string]planner.Step
-	worst   *regions.Exposure // while the database has data
+	worst   *regions.Exposure // only tracked once the database is initialised
 	soaks   time.Duration
 	ended   time.Time
 	inForce bool
 }
 
-// NewRehearsal returns the narrator of a plan's rehearsal, and says what is modelled.
+// NewRehearsal returns a printer for a plan's rehearsal, and prints the simulation's assumptions.
 func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal {
 	r := &Rehearsal{
 		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, inForce: plan.Promise.InForce,
@@ -53,7 +53,7 @@ func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal
 // Event shows one event.
 func (r *Rehearsal) Event(e rollout.Event) {
 	if r.json {
-		_ = json.NewEncoder(r.out).Encode(eventLine(e)) // a lost output is noticed at the command's end
+		_ = json.NewEncoder(r.out).Encode(eventLine(e)) // write errors are reported when the command exits
 		return
 	}
 	r.state.take(e)
@@ -68,7 +68,6 @@ func (r *Rehearsal) Event(e rollout.Event) {
 	}
 }
 
-// done shows a step that is done.
 func (r *Rehearsal) done(e rollout.Event) {
 	step := r.steps[e.Step]
 	if step.Traits().Soaks {
@@ -93,7 +92,7 @@ func (r *Rehearsal) say(e rollout.Event, line string) {
 	r.style.text(r.out, r.style.paint(faint, clock(r.state.elapsed(e.Time)))+"  "+line, narrationHang)
 }
 
-// End sums up: how long the run took, how much of that were soaks, and what could have failed at the worst moment.
+// End prints the run's duration, its soak time, and the lowest and final fault tolerance.
 func (r *Rehearsal) End(err error) {
 	var stopped *rollout.Stopped
 	switch {

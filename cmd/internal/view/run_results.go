@@ -37,7 +37,7 @@ func operation(p *planner.Plan, rollback bool) string {
 	return "Apply"
 }
 
-// results says what a complete run has changed. Objects are only counted if nothing else changed, or if they were deleted.
+// results summarises a completed run. Objects are counted only if nothing else changed, or if they were deleted.
 func results(p *planner.Plan, skipped map[string]bool) string {
 	t := tallyOf(p, skipped)
 	parts := []string{
@@ -62,7 +62,7 @@ func results(p *planner.Plan, skipped map[string]bool) string {
 	)
 }
 
-// stepResult describes the result of a step that a tally does not count; empty if it is not worth a mention.
+// stepResult describes a step that stepCounts does not cover, or returns "" for a minor one.
 func stepResult(step planner.Step) string {
 	switch {
 	case step.Payload.Release:

@@ -12,18 +12,17 @@ import (
 // runState is the state of a run, according to its events so far.
 type runState struct {
 	deployment string
-	promise    regions.Failure // kept at every step
-	ends       bool            // the deployment is being removed, so nothing has to survive
+	promise    regions.Failure // applies during every step
+	ends       bool            // the survival goal does not apply to a destroy
 	started    time.Time
 	total      int
-	ended      int // steps that are done or were done already
+	ended      int // including skipped steps
 	running    []runningStep
 	health     *rollout.Health
 	installing bool                       // a first installation, until all replicas have been ready
 	unstarted  map[regions.ReplicaID]bool // replicas that the run adds, until each has been ready
 }
 
-// newRunState returns the state before the first event.
 func newRunState(plan *planner.Plan) runState {
 	r := runState{
 		deployment: plan.Deployment, promise: plan.Promise.WhileUpdating, ends: plan.Destroys,
@@ -42,7 +41,7 @@ func newRunState(plan *planner.Plan) runState {
 // pending reports whether a replica is expected to have no pod yet.
 func (r *runState) pending(id regions.ReplicaID) bool { return r.installing || r.unstarted[id] }
 
-// tolerance returns the current fault tolerance; nil if it is unknown or does not apply.
+// tolerance returns nil if the fault tolerance is unknown or does not apply.
 func (r *runState) tolerance() *regions.Exposure {
 	if r.health == nil || r.health.Unsure || r.ends || r.installing {
 		return nil
@@ -65,16 +64,14 @@ func (r *runState) observe(health *rollout.Health) {
 	r.installing = r.installing && !allReady
 }
 
-// runningStep is a step under way.
 type runningStep struct {
 	id      string
 	number  int
 	since   time.Time
 	summary string
-	waits   string // what it waits for; empty while it acts
+	waits   string // empty unless the step is waiting
 }
 
-// take updates the state with an event.
 func (r *runState) take(e rollout.Event) {
 	switch e.Type {
 	case rollout.EventRunStart:
@@ -105,7 +102,6 @@ func (r *runState) leave(step string) {
 	r.running = slices.DeleteFunc(r.running, func(s runningStep) bool { return s.id == step })
 }
 
-// elapsed returns the time since the run began.
 func (r *runState) elapsed(now time.Time) time.Duration {
 	if r.started.IsZero() {
 		return 0

@@ -9,20 +9,19 @@ import (
 	"golang.org/x/term"
 )
 
-// Screen is the only way to standard error. While there is a live display, everything that is written appears above it, in
-// lines of its own.
+// Screen wraps standard error. While a live display is active, everything written appears above it.
 type Screen struct {
 	mu    sync.Mutex
 	file  *os.File
-	above func(line string) // set while there is a display
+	above func(line string) // set while a display is active
 }
 
-// NewScreen returns the way to a terminal or a file.
+// NewScreen wraps a terminal or a file.
 func NewScreen(file *os.File) *Screen { return &Screen{file: file} }
 
 var _ io.Writer = (*Screen)(nil)
 
-// Write writes a text of whole lines.
+// Write writes text, which must consist of whole lines.
 func (s *Screen) Write(text []byte) (int, error) {
 	s.mu.Lock()
 	above := s.above
@@ -34,14 +33,14 @@ func (s *Screen) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// show makes everything that is written from now on appear above a display; nil ends that.
+// show sends all later writes to printAbove, or to the file again if it is nil.
 func (s *Screen) show(above func(string)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.above = above
 }
 
-// columns returns the present width of the terminal, or 0 if it is not known.
+// columns returns 0 if the width is unknown.
 func (s *Screen) columns() int {
 	width, _, err := term.GetSize(int(s.file.Fd()))
 	if err != nil {

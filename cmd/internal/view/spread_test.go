@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// overOwnBase returns what one of the renderer's topologies wants.
+// overOwnBase builds the plan input for a topology in kustomize/testdata.
 func overOwnBase(t *testing.T, name string) planner.Input {
 	t.Helper()
 	const dir = "../../../kustomize/testdata"
@@ -42,7 +42,7 @@ func overOwnBase(t *testing.T, name string) planner.Input {
 	return in
 }
 
-// The plan from one cluster to three regions, and what is left of it once the first new replica is there.
+// This covers the plan from one cluster to three regions, and the remaining plan after the first new replica.
 func TestPlansThatSpread(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"members", "nodes"} {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Stale says in lines for people why a saved plan may not run.
+// Stale lists the drift that invalidates a saved plan.
 func Stale(file string, moved []planner.Moved) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "saved plan %s is stale and was not applied; changes since it was saved:", file)
@@ -19,7 +19,7 @@ func Stale(file string, moved []planner.Moved) string {
 	return text.String()
 }
 
-// StaleLine prints the same as one line of JSON.
+// StaleLine prints that drift as one line of JSON.
 func StaleLine(w io.Writer, file string, moved []planner.Moved) error {
 	return json.NewEncoder(w).Encode(struct {
 		FormatVersion string          `json:"format_version"`

@@ -14,70 +14,71 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Status is the present state, in the order of the topology's rollout.
+// Status is the current state of a deployment, with its clusters in rollout order.
 type Status struct {
 	FormatVersion string `json:"format_version"`
 	Deployment    string `json:"deployment"`
-	// State is what matters most now, and Sentence says it, with the command that helps.
+	// State is the most important condition. Sentence describes it and suggests a command.
 	State         condition.Code   `json:"state"`
 	Sentence      string           `json:"sentence"`
 	Time          time.Time        `json:"time"`
 	DatabaseID    string           `json:"database_id,omitempty"`
 	Promise       regions.Failure  `json:"promise"`
 	WhileUpdating regions.Failure  `json:"while_updating"`
-	Exposure      regions.Exposure `json:"exposure"` // with the replicas that are down now
-	// Replication has the database's own rules by which the exposure is computed, the weakest first. Without any, survive.voters applies.
+	Exposure      regions.Exposure `json:"exposure"` // counting the replicas that are down now
+	// Replication holds the database's rules from which the fault tolerance is computed, weakest first. If it is empty, survive.voters
+	// applies.
 	Replication []regions.Replication `json:"replication,omitempty"`
 	Upgrade     *UpgradeStatus        `json:"upgrade,omitempty"`
-	Pause       *regions.Pause        `json:"pause,omitempty"` // because of which all runs wait
-	// names that several replicas advertise, so that the others may reach the wrong one
+	Pause       *regions.Pause        `json:"pause,omitempty"` // set while all runs are paused
+	// SharedNames lists the host names that several replicas advertise, so that peers may reach the wrong one.
 	SharedNames []planner.Namesakes `json:"shared_names,omitempty"`
-	// WayOut is what can be put back after a failed run. It is left out if no run failed, or if a rollback would be refused.
+	// WayOut is set if a run failed and a rollback would not be refused.
 	WayOut *regions.WayOut `json:"way_out,omitempty"`
-	// Unwell is what the database itself says is not well, or why it did not answer.
+	// Unwell lists the problems that the database reports, or why it did not respond.
 	Unwell []string `json:"unwell,omitempty"`
 	// Corruption is omitted unless the database has an active corruption alarm.
 	Corruption *planner.Corruption `json:"corruption,omitempty"`
-	// Moves are the replicas that are half in or half out, and Replace those that come back only as new members.
+	// MembershipChanges are in progress. Replacements are the replicas that can only return as new members.
 	Moves   []MoveStatus  `json:"moves,omitempty"`
 	Replace []Replacement `json:"replace,omitempty"`
-	// Fullness is left out while there is no database. Volumes are those that are not as the topology says.
+	// DiskUsage is omitted until the database exists. Volumes lists those that differ from the topology.
 	Fullness *fullness.Report `json:"fullness,omitempty"`
 	Volumes  []VolumeStatus   `json:"volumes,omitempty"`
-	// Certificates is about the first of the replicas' certificates to end. It is left out if there are none to report.
+	// Certificates describes the certificate that expires first, if any.
 	Certificates *CertificateStatus `json:"certificates,omitempty"`
 	Zone         string             `json:"zone"`
 	Authority    string             `json:"authority"`
 	Clusters     []ClusterStatus    `json:"clusters"`
-	// Wrong says that a context leads to another cluster than the one on record.
+	// Wrong is set if a context points to a different cluster than the recorded one.
 	Wrong string `json:"-"`
-	// Unasked says that nobody asked the database how it is.
+	// Unasked means that the database was not queried.
 	Unasked bool `json:"-"`
-	// Removes says that the profile knows how to take a member out of the database.
+	// Removes means that the profile can decommission members.
 	Removes bool `json:"-"`
-	// Wanted is the digest of the StatefulSets that the topology asks for now (planner.SetsDigest).
+	// Wanted identifies the topology's StatefulSets (see [planner.SetsDigest]).
 	Wanted string `json:"-"`
-	// File is the topology, if a command that does not name it might read another one.
+	// File is the topology file, if suggested commands need -f to find it.
 	File string `json:"-"`
-	// Died tells that a run has ended although its lock has not yet; nil: nobody knows.
-	Died     func(run string) bool  `json:"-"`
-	topology *regions.Topology      // for names
-	states   []regions.ClusterState // of clusters that answered
-	unsure   error                  // whether the records agree on which database it is
-	podIPs   map[string][]string    // replica name → its pod's addresses
-	certain  regions.Exposure       // with the replicas of silent clusters counted as running
+	// Died reports whether a run has exited although its lock has not expired. It may be nil.
+	Died     func(run string) bool `json:"-"`
+	topology *regions.Topology
+	states   []regions.ClusterState // of the reachable clusters
+	unsure   error                  // set if the state ConfigMaps disagree on the database ID
+	podIPs   map[string][]string    // by the replica's DNS name
+	certain  regions.Exposure       // counting the replicas of unreachable clusters as up
 	tone     condition.Tone
-	work     condition.Work // of the run at work; empty: there is none
-	summary  string         // Sentence up to the next step
-	next     string         // the rest of Sentence; empty: there is no next step
-	still    bool           // leave out what changes with the time alone
+	work     condition.Work // of the active run, if any
+	summary  string         // the first part of Sentence
+	next     string         // the rest of Sentence, if any
+	still    bool           // for detecting changes in watch mode
 }
 
-// UpgradeStatus is an upgrade that can still be taken back.
+// UpgradeStatus is an upgrade that can still be rolled back.
 type UpgradeStatus struct {
-	From string `json:"from"` // the version that can be put back, such as 25.4
-	// Until is the time after which the next apply finalizes the upgrade. It is left out while replicas are still being
-	// updated, or if the run itself finalizes it.
+	From string `json:"from"` // the previous version, such as 25.4
+	// Until is the time after which the next apply finalizes the upgrade. It is omitted while replicas are being updated, or if the run
+	// itself finalizes it.
 	Until time.Time `json:"until,omitzero"`
 }
 
@@ -89,7 +90,7 @@ func upgradeStatus(t *regions.Topology, states []regions.ClusterState) *UpgradeS
 	return &UpgradeStatus{From: upgrade.From, Until: until.UTC()}
 }
 
-// ClusterStatus is one cluster.
+// ClusterStatus is the status of one cluster.
 type ClusterStatus struct {
 	Name      string       `json:"name"`
 	Region    string       `json:"region"`
@@ -98,29 +99,28 @@ type ClusterStatus struct {
 	Version   string       `json:"version,omitempty"`
 	Lease     *LeaseStatus `json:"lease,omitempty"`
 	Pools     []PoolStatus `json:"pools"`
-	// Evacuation keeps the cluster's replicas away. It is left out if there is none.
-	Evacuation *regions.Evacuation `json:"evacuation,omitempty"`
-	// NamespaceGoes: somebody deleted the namespace, and everything in it is about to go.
-	NamespaceGoes bool `json:"namespace_goes,omitempty"`
-	// Leaves: the topology's file no longer has the cluster. Context is where it is looked for then.
+	// Evacuation is set while the cluster is evacuated.
+	Evacuation    *regions.Evacuation `json:"evacuation,omitempty"`
+	NamespaceGoes bool                `json:"namespace_goes,omitempty"`
+	// Leaves means that the cluster is no longer in the topology file. Context is then its recorded kubeconfig context.
 	Leaves  bool   `json:"leaves,omitempty"`
 	Context string `json:"context,omitempty"`
-	// MemberList is closed, founding, open or missing. It is left out if runs write none.
+	// MemberList is closed, founding, open or missing. It is omitted if quorate manages no member list.
 	MemberList string       `json:"member_list,omitempty"`
 	Kept       []KeptStatus `json:"kept,omitempty"`
 }
 
-// LeaseStatus says which run keeps others out.
+// LeaseStatus shows which run holds a cluster's lock.
 type LeaseStatus struct {
 	Held bool `json:"held"`
-	// Expired: the holder has not renewed the Lease for its whole duration, by this machine's clock, so that run is probably dead.
+	// Expired means that the Lease was not renewed in time, by the local clock, so its holder has probably crashed.
 	Expired bool      `json:"expired,omitempty"`
 	Holder  string    `json:"holder,omitempty"`
 	Renewed time.Time `json:"renewed,omitzero"`
 	run     string    // the holder's ID
 }
 
-// PoolStatus is one StatefulSet.
+// PoolStatus is the status of one StatefulSet.
 type PoolStatus struct {
 	Name      string          `json:"name"`
 	Want      int             `json:"want"`
@@ -128,19 +128,19 @@ type PoolStatus struct {
 	Partition int             `json:"partition"`
 	Hold      string          `json:"hold"` // held | updating | not held | released | gone | not installed
 	Members   []ReplicaStatus `json:"members"`
-	// OtherVolumes: its volumeClaimTemplates have another size or class than the topology says.
+	// OtherVolumes means that the size or StorageClass in volumeClaimTemplates differs from the topology.
 	OtherVolumes bool `json:"other_volumes,omitempty"`
-	// BeingDeleted: it was deleted, and a finalizer still keeps it. Hold is then as if it were gone.
+	// BeingDeleted means that a finalizer blocks the deletion. PartitionState is then that of a missing StatefulSet.
 	BeingDeleted bool `json:"being_deleted,omitempty"`
-	byHand       bool // somebody else has set its number of replicas
+	byHand       bool // another field manager owns spec.replicas
 }
 
-// ReplicaStatus is one replica.
+// ReplicaStatus is the status of one replica.
 type ReplicaStatus struct {
 	ID       regions.ReplicaID `json:"id"`
 	Ready    bool              `json:"ready"`
 	Trouble  string            `json:"trouble,omitempty"`
-	DiskGoes string            `json:"disk_goes,omitempty"` // why its disk would go if its pod ended now
+	DiskGoes string            `json:"disk_goes,omitempty"` // why its volume would be lost if its pod terminated now
 	Zone     string            `json:"zone,omitempty"`
 	Node     string            `json:"node,omitempty"`
 	Image    string            `json:"image,omitempty"`
@@ -149,13 +149,13 @@ type ReplicaStatus struct {
 	Name     string            `json:"name"`
 	NameOK   string            `json:"name_state"` // right | wrong | unknown
 	Answer   []string          `json:"answer,omitempty"`
-	// NameError says why the name server could not be asked.
+	// NameError is set if the DNS server could not be queried.
 	NameError string           `json:"name_error,omitempty"`
 	Move      regions.MoveKind `json:"move,omitempty"`
-	Unwanted  bool             `json:"unwanted,omitempty"` // the topology does not have it
+	Unwanted  bool             `json:"unwanted,omitempty"` // not in the topology
 }
 
-// NewStatus collects what was observed.
+// NewStatus builds a status from the observations.
 func NewStatus(t *regions.Topology, observed []planner.Observation, now time.Time, rules ...regions.Replication) *Status {
 	s := &Status{
 		FormatVersion: planner.FormatVersion, Deployment: t.Metadata.Name, Time: now.UTC(),
@@ -237,7 +237,7 @@ func (s *Status) pool(state regions.ClusterState, size regions.PoolSize) PoolSta
 	return out
 }
 
-// withoutSet returns the status of a pool whose StatefulSet was never created, or is gone. Its pods may run on without it.
+// withoutSet handles a StatefulSet that was never created or was deleted. It may have orphaned pods.
 func (s *Status) withoutSet(state regions.ClusterState, out PoolStatus) PoolStatus {
 	out.Hold, out.BeingDeleted = "not installed", slices.Contains(state.Ending, out.Name)
 	if state.Record.Database.Installed != "" {
@@ -254,7 +254,7 @@ func (s *Status) withoutSet(state regions.ClusterState, out PoolStatus) PoolStat
 	return out
 }
 
-// hold says in a word whether a change of the template could move pods.
+// hold describes whether a template change could restart pods.
 func hold(state regions.ClusterState, set *regions.StatefulSetState) string {
 	switch {
 	case planner.Released(state, *set):
@@ -271,7 +271,7 @@ func (s *Status) replica(state regions.ClusterState, set *regions.StatefulSetSta
 	out := ReplicaStatus{ID: id, Name: strings.TrimSuffix(dns.ReplicaName(s.topology, id), "."), NameOK: nameUnknown}
 	out.Trouble = strings.TrimPrefix(planner.BlockerVerbatim(state, id, planner.ConditionReady), id.String()+": ")
 	out.Ready, out.Move = out.Trouble == "", roster{s}.moveOf(id)
-	if out.Move == "" { // otherwise a run has deleted its claim, and keeps the disk
+	if out.Move == "" { // during a membership change, a run deletes the PVC but retains the PV
 		out.DiskGoes = strings.TrimPrefix(planner.DiskGoes(state, id), id.String()+": ")
 	}
 	if pod := planner.FindPod(state, id); pod != nil {
@@ -286,7 +286,7 @@ func (s *Status) silent() bool {
 	return slices.ContainsFunc(s.Clusters, func(c ClusterStatus) bool { return !c.Reachable })
 }
 
-// nothingThere tells whether all clusters answered, and none has anything of the database.
+// nothingThere reports whether all clusters are reachable and none has any part of the database.
 func (s *Status) nothingThere() bool {
 	return !s.silent() && s.DatabaseID == "" && s.unsure == nil && !slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
 		return len(state.StatefulSets)+len(state.Pods)+len(state.Claims) > 0 || state.Record.Database.Installed != ""

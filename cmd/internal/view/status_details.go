@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// details returns the findings that neither the summary nor a table has room for. Each names its object.
+// details returns the findings that fit neither the summary nor a table. Each names its object.
 func (p statusPage) details() []string {
 	var all []string
 	for _, c := range p.Clusters {
@@ -21,7 +21,6 @@ func (p statusPage) details() []string {
 	return slices.DeleteFunc(all, func(line string) bool { return line == "" })
 }
 
-// unsaid paints a line; it returns nothing if the summary contains the line.
 func (p statusPage) unsaid(code, line string) string {
 	if strings.Contains(p.Sentence, line) {
 		return ""
@@ -100,7 +99,6 @@ func (p statusPage) lockDetails() []string {
 	return out
 }
 
-// deploymentDetails are about all clusters together.
 func (p statusPage) deploymentDetails() []string {
 	out := []string{p.unsaid(yellow, regions.OneLine(planner.SharedNamesWarning(p.SharedNames)))}
 	for _, problem := range p.Unwell {
@@ -124,7 +122,6 @@ func (p statusPage) deploymentDetails() []string {
 	return append(out, roster{p.Status}.keptLine(), p.dnsCheck())
 }
 
-// line says how long the upgrade can still be rolled back.
 func (u UpgradeStatus) line() string {
 	text := "the upgrade can still be rolled back to version " + regions.InLine(u.From)
 	if u.Until.IsZero() {

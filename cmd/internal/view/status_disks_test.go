@@ -19,7 +19,7 @@ import (
 
 const gibibyte = 1 << 30
 
-// hears has each cluster that answers say something of each of its replicas. No kubelet may be asked.
+// hears calls fill for each replica of the reachable clusters. Kubelet queries are forbidden.
 func (s *scene) hears(say func(h *fullness.Heard, id regions.ReplicaID, host string)) {
 	profile, err := kustomize.LoadProfile(s.topology.Spec.Profile)
 	assert.NilError(s.t, err)
@@ -40,7 +40,7 @@ func (s *scene) hears(say func(h *fullness.Heard, id regions.ReplicaID, host str
 	s.fullness = fullness.Of(s.topology, profile.Hooks, heard, silent)
 }
 
-// filled has the database say that usw1/bank-1 has used so many of 100 GiB, and all others 30.
+// filled makes usw1/bank-1 use the given GiB of 100, and all other replicas 30.
 func (s *scene) filled(used int64) {
 	s.hears(func(h *fullness.Heard, id regions.ReplicaID, host string) {
 		disk := answers.Disk{Host: host, Capacity: 100 * gibibyte, Available: 70 * gibibyte}
@@ -51,7 +51,7 @@ func (s *scene) filled(used int64) {
 	})
 }
 
-// sized makes it an etcd whose members have these parts of their quota, in percent.
+// sized switches to etcd, with sizes in percent of the quota.
 func (s *scene) sized(size, inUse int64, alarm bool) {
 	s.etcd("")
 	s.hears(func(h *fullness.Heard, _ regions.ReplicaID, host string) {
@@ -65,7 +65,7 @@ func (s *scene) sized(size, inUse int64, alarm bool) {
 	}
 }
 
-// volumes gives all replicas volumes of 10Gi, as their StatefulSets say, and has the topology ask for these.
+// volumes gives all replicas and StatefulSets 10Gi volumes, and sets the topology's size and StorageClass.
 func (s *scene) volumes(size, class string) {
 	s.desired = map[string][]map[string]any{}
 	for i := range s.observed {
@@ -88,7 +88,7 @@ func (s *scene) volumes(size, class string) {
 	}
 }
 
-// growing has so many volumes grown to 20Gi, and the next one asked to.
+// growing marks that many PVCs as expanded to 20Gi, and the next one as being expanded.
 func (s *scene) growing(grown int, next regions.Resize) {
 	s.volumes("20Gi", "standard")
 	for n := range min(grown+1, 9) {
@@ -101,7 +101,6 @@ func (s *scene) growing(grown int, next regions.Resize) {
 	}
 }
 
-// remade gives the StatefulSets the volume templates of the topology.
 func (s *scene) remade() {
 	for i, o := range s.observed {
 		s.observed[i].State.StatefulSets[0].Volumes = regions.VolumesOf(s.desired[o.Cluster][0])
@@ -150,7 +149,7 @@ func diskScenes() map[string]stateScene {
 	}
 }
 
-// The first sentence names the command that goes on with the volume that matters most, and machines get the same one.
+// The summary and the JSON suggest the same command for the most urgent volume.
 func TestWhatHelpsAVolume(t *testing.T) {
 	t.Parallel()
 	const apply, restart, all = "quorate apply", "quorate apply --restart-to-expand", "quorate replace --all"
@@ -187,7 +186,7 @@ func TestWhatHelpsAVolume(t *testing.T) {
 	}
 }
 
-// No run changes the volumes of an evacuated region, so nobody is told to.
+// No run can change those volumes, so the status suggests nothing.
 func TestVolumesOfAnEvacuatedRegionWait(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)
@@ -196,7 +195,7 @@ func TestVolumesOfAnEvacuatedRegionWait(t *testing.T) {
 	assert.Equal(t, len(s.status().Volumes), 6)
 }
 
-// A database that is written to is no reason for a new block, until it has grown by a percent.
+// A new block is printed only when usage changes by a percent.
 func TestWatchingIgnoresSmallGrowth(t *testing.T) {
 	t.Parallel()
 	for _, asJSON := range []bool{false, true} {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// judge finds the state that matters most, and its sentence. It comes last: the names, the way out and all else count too.
+// judge sets State and Sentence. Call it last, because it depends on all other fields.
 func (s *Status) judge() {
 	facts := s.facts()
 	s.State, s.tone = condition.Of(facts)
@@ -18,14 +18,14 @@ func (s *Status) judge() {
 		s.work = facts.Run.Work
 	}
 	if s.still && facts.Run != nil {
-		facts.Run.Ready = nil // the time that is left changes without anything else
+		facts.Run.Ready = nil // the estimated time remaining changes on its own
 	}
 	summary, next := condition.Say(facts)
 	s.summary, s.next = s.withFile(summary), s.withFile(next)
 	s.Sentence = strings.TrimSpace(s.summary + " " + s.next)
 }
 
-// facts collects what was seen. All that the page says further down has to be among it, so that nobody reads that all is well above it.
+// facts must cover every problem that the page shows, so that the summary never reports a healthy deployment above one.
 func (s *Status) facts() condition.Facts {
 	f := condition.Facts{
 		Now: s.Time, Wrong: s.Wrong, Answering: len(s.states), Nothing: s.nothingThere(), HasData: regions.HoldsData(s.topology, s.states),
@@ -62,7 +62,6 @@ func (s *Status) facts() condition.Facts {
 	return f
 }
 
-// addCluster counts the replicas of a cluster.
 func (s *Status) addCluster(f *condition.Facts, c ClusterStatus) {
 	have, wanted := 0, s.wantedIn(c.Name)
 	for _, p := range c.Pools {
@@ -112,8 +111,7 @@ func (s *Status) addReplica(f *condition.Facts, m ReplicaStatus) {
 	f.Down = append(f.Down, down)
 }
 
-// look returns the command that shows why a replica does not serve: its log, or what Kubernetes says of its pod, or of the StatefulSet
-// that cannot make it.
+// look returns the command that shows why a replica is down: its logs, or a description of its pod or StatefulSet.
 func (s *Status) look(id regions.ReplicaID, hangs bool) string {
 	c, _ := s.topology.ClusterByName(id.Cluster)
 	what := "describe pod " + id.Pod()
@@ -158,7 +156,6 @@ func (s *Status) pod(id regions.ReplicaID) *regions.PodState {
 	return nil
 }
 
-// members are all replicas that are shown, with the StatefulSet of each.
 func (s *Status) members(see func(ClusterStatus, PoolStatus, ReplicaStatus)) {
 	for _, c := range s.Clusters {
 		for _, p := range c.Pools {
@@ -169,7 +166,6 @@ func (s *Status) members(see func(ClusterStatus, PoolStatus, ReplicaStatus)) {
 	}
 }
 
-// withoutSilence says what may fail if the replicas of silent clusters run after all.
 func (s *Status) withoutSilence() regions.Exposure {
 	members := regions.MembersNow(s.topology, s.states, regions.UnaskedStay).Moved(s.states, nil)
 	members.Layout.Replication = s.Replication
@@ -181,7 +177,7 @@ func (s *Status) withoutSilence() regions.Exposure {
 	return members.Exposure()
 }
 
-// Restorable returns the evacuated regions that can be brought back now, because all their clusters answer.
+// Restorable returns the evacuated regions whose clusters are all reachable.
 func (s *Status) Restorable() []string {
 	var out, not []string
 	for _, c := range s.Clusters {

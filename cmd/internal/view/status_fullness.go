@@ -12,10 +12,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// gauge is the part of a status that is about how full disks and quotas are.
+// gauge is the part of a status about disk and quota usage.
 type gauge struct{ s *Status }
 
-// amount writes bytes for people.
 func amount(bytes int64) string {
 	value, unit := float64(bytes)/(1<<20), "MiB"
 	for _, larger := range []string{"GiB", "TiB"} {
@@ -40,7 +39,7 @@ func quotaText(f fullness.Figure) string {
 		amount(f.Used), amount(f.Of), amount(f.InUse))
 }
 
-// disk says how full the fullest disk is. Next is set if that is too full.
+// disk describes the fullest disk. Next is set if it is nearly full.
 func (g gauge) disk() condition.Advice {
 	if g.s.Fullness == nil || len(g.s.Fullness.Disks) == 0 {
 		return condition.Advice{}
@@ -57,7 +56,7 @@ func (g gauge) disk() condition.Advice {
 	return out
 }
 
-// sizeField says where the size of a cluster's volumes is written.
+// sizeField names the setting that holds a cluster's volume size.
 func sizeField(t *regions.Topology, cluster string) string {
 	switch c, _ := t.ClusterByName(cluster); {
 	case t.Spec.Base != "":
@@ -71,7 +70,7 @@ func sizeField(t *regions.Topology, cluster string) string {
 // quotaLimit names the volume size that the database's quota must not exceed.
 func (g gauge) quotaLimit() string { return sizeField(g.s.topology, "") }
 
-// quota is disk for the database's own limit.
+// quota is diskAdvice for the database's storage quota.
 func (g gauge) quota() condition.Advice {
 	r := g.s.Fullness
 	var out condition.Advice
@@ -94,7 +93,7 @@ func (g gauge) quota() condition.Advice {
 	return out
 }
 
-// facts returns what is said if the database takes no writes, and what is said if a disk or a quota is nearly full.
+// facts returns the advice for a database that rejects writes, or for a nearly full disk or quota.
 func (g gauge) facts() (noSpace, filling *condition.Advice) {
 	disk, quota := g.disk(), g.quota()
 	r := g.s.Fullness
@@ -110,14 +109,13 @@ func (g gauge) facts() (noSpace, filling *condition.Advice) {
 	return nil, nil
 }
 
-// explains reports whether something that the database says of its health is only the alarm again.
 func (g gauge) explains(problem string) bool {
 	return g.s.State == condition.NoSpace && strings.Contains(problem, g.s.Fullness.Alarm)
 }
 
 func alarmText(alarm string) string { return "the database rejects writes (alarm " + alarm + ")" }
 
-// details returns the usage figures that the summary lacks, and says which are unknown.
+// details returns the usage figures that the summary lacks, including unknown ones.
 func (g gauge) details(style Style) []string {
 	r := g.s.Fullness
 	if r == nil {
@@ -134,14 +132,14 @@ func (g gauge) details(style Style) []string {
 	return out
 }
 
-// remedy writes the commands that free up space, if there are any.
+// remedy prints the commands that free up space, if any.
 func (g gauge) remedy(w io.Writer, style Style) {
 	if r := g.s.Fullness; r != nil && r.Way != nil && len(r.Way.Defragment) > 0 {
 		wayText(w, style, *r.Way, g.quotaLimit())
 	}
 }
 
-// advise returns a finding unless the summary has it: in yellow if something is to be done.
+// advise returns "" if the summary already has the finding, and highlights one that needs action.
 func (s *Status) advise(style Style, a condition.Advice) string {
 	switch {
 	case strings.Contains(s.Sentence, a.What):
@@ -162,7 +160,7 @@ func (g gauge) unknownText(u fullness.Unknown) string {
 	return u.What + " usage is unknown" + of + ": " + regions.OneLine(u.Why)
 }
 
-// wayText writes the commands that make room. They are not wrapped, so that they can be copied.
+// wayText does not wrap the commands, so that they can be copied.
 func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 	step := func(text string, commands ...string) {
 		if commands = slices.DeleteFunc(slices.Clone(commands), func(c string) bool { return c == "" }); len(commands) == 0 {

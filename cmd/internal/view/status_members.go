@@ -11,20 +11,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// roster is a status as far as it is about who is a member, and about the disks of former ones.
+// roster is the part of a status about database members and the retained PVCs of removed ones.
 type roster struct{ *Status }
 
-// Replacement is a replica that comes back only as a new member, or probably so.
+// Replacement is a replica that probably can only return as a new member.
 type Replacement struct {
 	ID      regions.ReplicaID `json:"id"`
 	Reason  string            `json:"reason"` // disk-lost | never-started | no-disk | keeps-failing
 	Why     string            `json:"why"`
 	Command string            `json:"command"`
-	// Needs is the line that the topology needs before the command works.
+	// Needs is a setting that the topology must have before Command works.
 	Needs string `json:"needs,omitempty"`
 }
 
-// Why a replica has to be replaced.
+// Reasons to replace a replica.
 const (
 	diskLost     = "disk-lost"
 	neverStarted = "never-started"
@@ -32,13 +32,13 @@ const (
 	keepsFailing = "keeps-failing"
 )
 
-// KeptStatus is a disk that a replica has given up.
+// KeptStatus is the retained PVC of a removed member.
 type KeptStatus struct {
 	Claim   string            `json:"claim"`
 	Replica regions.ReplicaID `json:"replica"`
 	Since   time.Time         `json:"since,omitzero"`
 	Size    string            `json:"size,omitempty"`
-	Left    bool              `json:"left,omitempty"` // its claim still has the replica's name
+	Left    bool              `json:"left,omitempty"` // a scale-up would reuse the PVC
 }
 
 func keptIn(state regions.ClusterState) []KeptStatus {
@@ -51,7 +51,7 @@ func keptIn(state regions.ClusterState) []KeptStatus {
 	return out
 }
 
-// What the list of members lets a replica with an empty disk do.
+// States of the member list, which determine what a replica with an empty volume may do.
 const (
 	listClosed   = "closed"
 	listMissing  = "missing"
@@ -59,7 +59,7 @@ const (
 	listOpen     = "open"
 )
 
-// listIn says that of a cluster; empty: there is no such list, or no replica that needs it.
+// listIn returns "" if the cluster has no member list or no replica that needs one.
 func listIn(state regions.ClusterState) string {
 	switch list := state.MemberList; {
 	case list == nil, list.Missing() && len(state.StatefulSets) == 0:
@@ -74,8 +74,7 @@ func listIn(state regions.ClusterState) string {
 	return listClosed
 }
 
-// listTrouble says what is wrong with the list of a cluster; empty: nothing. It is open while the database is founded, and while a
-// member joins there.
+// listTrouble returns "" if there is no problem. The list may be open only during bootstrap, or while a member joins in that cluster.
 func (s roster) listTrouble(c ClusterStatus) string {
 	joins := slices.ContainsFunc(s.Moves, func(m MoveStatus) bool { return m.ID.Cluster == c.Name && m.Kind != regions.MoveLeaves })
 	switch {
@@ -92,7 +91,7 @@ func (s roster) listTrouble(c ClusterStatus) string {
 	return ""
 }
 
-// list is the list that matters most: a missing one, or else the first that is open.
+// list prefers a missing list to an open one.
 func (s roster) list() *condition.List {
 	var out *condition.List
 	for _, c := range s.Clusters {
@@ -103,7 +102,7 @@ func (s roster) list() *condition.List {
 	return out
 }
 
-// replacements finds them among the replicas of the topology. Those that are on their way in or out already are left out.
+// replacements skips replicas with a membership change in progress.
 func (s roster) replacements() []Replacement {
 	if !regions.HoldsData(s.topology, s.states) {
 		return nil
@@ -128,7 +127,7 @@ func (s roster) replacements() []Replacement {
 	return out
 }
 
-// toReplace says why a replica has to be replaced; empty if nothing like that is known.
+// toReplace returns empty strings if there is no known reason to replace the replica.
 func (s roster) toReplace(state regions.ClusterState, id regions.ReplicaID) (reason, why string) {
 	pod, set := planner.FindPod(state, id), planner.FindSet(state, id.Pool)
 	if pod != nil && pod.Up() {
@@ -138,12 +137,12 @@ func (s roster) toReplace(state regions.ClusterState, id regions.ReplicaID) (rea
 		return diskLost, why
 	}
 	if !s.topology.RunsListMembers() || set == nil || state.MemberList.Missing() {
-		return "", "" // `quorate apply` comes first
+		return "", "" // `quorate apply` must run first
 	}
 	return outsider(state, id, *set, pod)
 }
 
-// outsider says why a replica of a database with a list of members does not get in; empty if nothing like that is known.
+// outsider explains why a replica cannot join a database that has a member list, if that is known.
 func outsider(state regions.ClusterState, id regions.ReplicaID, set regions.StatefulSetState, pod *regions.PodState) (reason, why string) {
 	members := state.Members.Of(id)
 	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Record.Returning[id.Pool]
@@ -152,18 +151,18 @@ func outsider(state regions.ClusterState, id regions.ReplicaID, set regions.Stat
 		return neverStarted, "it has not started since the installation"
 	case counted && pod == nil && id.Ordinal >= set.Replicas && len(regions.DisksOf(state, id, time.Time{})) == 0:
 		return noDisk, "it is still a database member, but its PVC no longer exists"
-	case pod != nil && pod.KeepsEnding() && pod.Revision == set.CurrentRevision: // it has run with that template
+	case pod != nil && pod.KeepsEnding() && pod.Revision == set.CurrentRevision: // the template is known to work
 		return keepsFailing, "its pod is crash-looping, possibly because its volume is empty or corrupt"
 	}
 	return "", ""
 }
 
-// diskGoes reports whether the disk of a replica is about to go, and is not lost already.
+// diskGoes reports whether a replica's volume is about to be lost, but is not lost yet.
 func (s roster) diskGoes(m ReplicaStatus) bool {
 	return m.DiskGoes != "" && !slices.ContainsFunc(s.Replace, func(r Replacement) bool { return r.ID == m.ID && r.Reason == diskLost })
 }
 
-// help says what to do about it. That a pod fails is no proof that its disk is the reason.
+// help suggests the next step. A crash loop alone does not prove that the volume is the cause.
 func (s roster) help(r Replacement) string {
 	switch {
 	case r.Needs != "":
@@ -174,7 +173,6 @@ func (s roster) help(r Replacement) string {
 	return "run `" + r.Command + "` to replace it with a new member"
 }
 
-// replace are the replicas to replace, for the first sentence.
 func (s roster) replace() []condition.Replace {
 	var out []condition.Replace
 	for _, r := range s.Replace {
@@ -183,7 +181,7 @@ func (s roster) replace() []condition.Replace {
 	return out
 }
 
-// surplus says what becomes of replicas that the topology does not have, and that are not leaving yet; empty: there are none.
+// surplus describes replicas beyond the topology's count that are not being removed yet, or returns "".
 func (s roster) surplus(c ClusterStatus, p PoolStatus) string {
 	waits := func(m ReplicaStatus) bool { return m.Unwanted && m.Move == "" }
 	if c.Evacuation != nil || c.Leaves || !slices.ContainsFunc(p.Members, waits) {
@@ -199,7 +197,6 @@ func (s roster) surplus(c ClusterStatus, p PoolStatus) string {
 	return text + "; run `quorate apply` to scale down"
 }
 
-// leavesText says what becomes of a cluster that the topology's file no longer has.
 func leavesText(c ClusterStatus) string {
 	text := fmt.Sprintf("cluster %s (context %s) is no longer in the topology; run `quorate apply` to remove it from the deployment",
 		c.Name, regions.InLine(c.Context))
@@ -209,13 +206,12 @@ func leavesText(c ClusterStatus) string {
 	return text
 }
 
-// leftClaim warns of a disk that was given up under its own name.
+// leftClaim warns about a retained PVC that still has its original name.
 func leftClaim(cluster string, k KeptStatus) string {
 	return fmt.Sprintf("PVC %s in %s holds the data of a removed member. Scaling up the StatefulSet manually would start that member "+
 		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", regions.InLine(k.Claim), cluster)
 }
 
-// firstLeftClaim warns of the first such disk; empty: there is none.
 func (s roster) firstLeftClaim() string {
 	for _, c := range s.Clusters {
 		if at := slices.IndexFunc(c.Kept, func(k KeptStatus) bool { return k.Left }); at >= 0 {
@@ -225,7 +221,7 @@ func (s roster) firstLeftClaim() string {
 	return ""
 }
 
-// listLine says what is wrong with the list of a cluster and what helps, unless the first sentence has.
+// listLine returns the member list's problem with a hint, unless the summary has it.
 func (s roster) listLine(c ClusterStatus) string {
 	what := s.listTrouble(c)
 	switch {
@@ -237,7 +233,6 @@ func (s roster) listLine(c ClusterStatus) string {
 	return what + "; run `quorate apply` to fix it"
 }
 
-// memberLines are what the page says about the members of a cluster.
 func (s roster) memberLines(style Style, c ClusterStatus) []string {
 	var out []string
 	add := func(colour, line string) {
@@ -270,7 +265,6 @@ func (s roster) memberLines(style Style, c ClusterStatus) []string {
 	return out
 }
 
-// keptLine counts the disks that are kept; empty: none is.
 func (s roster) keptLine() string {
 	n := 0
 	for _, c := range s.Clusters {

@@ -17,7 +17,7 @@ func bank(cluster string, ordinal int) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}
 }
 
-// listed has the database list a member for each pod, with IDs from 1 on, and changes those of some replicas.
+// listed lists one member per pod, with IDs from 1, and applies change to those of the given replicas.
 func (s *scene) listed(change func(*regions.DatabaseMember), of ...regions.ReplicaID) {
 	var all regions.DatabaseMembers
 	for _, o := range s.observed {
@@ -35,7 +35,7 @@ func (s *scene) listed(change func(*regions.DatabaseMember), of ...regions.Repli
 	}
 }
 
-// etcd makes it one with this membership, whose lists are closed.
+// etcd switches to etcd. With dynamic membership, the member lists are closed.
 func (s *scene) etcd(membership string) {
 	spec := &s.topology.Spec
 	spec.Profile, spec.Membership, spec.Survive.Model, spec.Survive.Voters = "etcd", membership, regions.ModelQuorumGroup, 9
@@ -63,7 +63,7 @@ func (s *scene) crashing() {
 	s.in("usw1").State.Pods[2].Waiting = "CrashLoopBackOff"
 }
 
-// fourth gives use1 a fourth replica that is not ready.
+// fourth adds a replica to use1, which is not ready if kind is set.
 func (s *scene) fourth(kind regions.MoveKind) {
 	state := &s.in("use1").State
 	pod := state.Pods[0]
@@ -83,7 +83,7 @@ func (s *scene) fourth(kind regions.MoveKind) {
 	}
 }
 
-// memberScenes are those in which somebody has to see to members, their list or their disks.
+// memberScenes covers problems with members, the member list and volumes.
 func memberScenes() map[string]stateScene {
 	zones := func(s *scene) { s.topology.Spec.Survive.Failure = regions.FailureZone }
 	founding := regions.FoundingList([]string{"bank-0.use1=http://a:1"})
@@ -112,7 +112,7 @@ func memberScenes() map[string]stateScene {
 		}},
 		"list-open": {condition.MemberList, func(s *scene) { s.etcd(regions.MembershipDynamic); s.list(founding, "usw1") }},
 		"list-missing": {condition.MemberList, func(s *scene) {
-			s.crashing() // nothing says that its disk is the reason
+			s.crashing() // nothing indicates that its volume is the cause
 			s.list(founding, "use1")
 			s.in("usw1").State.MemberList = &regions.MemberList{}
 		}},
@@ -130,7 +130,6 @@ func memberScenes() map[string]stateScene {
 	}
 }
 
-// moveScenes are those in which a replica is half in or half out.
 func moveScenes() map[string]stateScene {
 	fewer := regions.Change{Kind: regions.ChangeReplicas, Where: "use1", From: "4", To: "3"}
 	replaced := func(s *scene, outcome regions.Outcome) {
@@ -160,7 +159,7 @@ func moveScenes() map[string]stateScene {
 	}
 }
 
-// Machines learn which replicas to replace, and why. Nobody is told to give up a disk for another fault.
+// The JSON gives each replica and the reason. Other faults never lead to a suggestion to discard a volume.
 func TestWhomToReplace(t *testing.T) {
 	t.Parallel()
 	all := stateScenes()
@@ -198,7 +197,7 @@ func TestWhomToReplace(t *testing.T) {
 	}
 }
 
-// A replacement is only named as the way on while it is on record: afterwards the same command would give up another disk.
+// Once the replacement is no longer recorded, the same command would replace the volume again.
 func TestAFinishedReplacementIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)

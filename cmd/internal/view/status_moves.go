@@ -9,23 +9,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// MoveStatus is a replica that is half in or half out.
+// MoveStatus is a replica that is joining, leaving or being replaced.
 type MoveStatus struct {
 	ID   regions.ReplicaID `json:"id"`
 	Kind regions.MoveKind  `json:"kind"`
-	// Holds is how many copies of data the members that have to go still have, if the database tells.
+	// Holds counts the data replicas still on the departing members, if the database reports it.
 	Holds int `json:"holds,omitempty"`
-	// Gone: the database says that these members have left.
+	// Gone means that the database no longer lists the members.
 	Gone bool `json:"gone,omitempty"`
 }
 
-// movesOf returns the moves on record, each with what the database says of it. One that has ended is still among them: its run owes a
-// look at the database.
+// movesOf returns the recorded changes with their progress in the database. A completed change stays listed until its run has verified
+// it.
 func movesOf(state regions.ClusterState) []MoveStatus {
 	var out []MoveStatus
 	for _, m := range state.Record.Moves {
 		if m.Replica.Cluster != state.Cluster {
-			continue // what a cluster tells of the replicas of another one does not count
+			continue // a cluster is trusted only about its own replicas
 		}
 		one, going := MoveStatus{ID: m.Replica, Kind: m.Kind}, state.Members.Among(m.Members)
 		one.Gone = state.Members != nil && len(m.Members) > 0 && len(going) == 0
@@ -37,7 +37,6 @@ func movesOf(state regions.ClusterState) []MoveStatus {
 	return out
 }
 
-// word says which way a replica goes.
 func word(kind regions.MoveKind) string {
 	switch kind {
 	case regions.MoveJoins:
@@ -50,7 +49,6 @@ func word(kind regions.MoveKind) string {
 	return regions.InLine(string(kind))
 }
 
-// words say how far it is.
 func (m MoveStatus) words() string {
 	switch {
 	case m.Kind == regions.MoveLeaves && m.Gone:
@@ -70,12 +68,12 @@ func (s roster) moveOf(id regions.ReplicaID) regions.MoveKind {
 	return ""
 }
 
-// passing reports whether it is no fault if the replica is not ready, or has no name.
+// passing reports whether the replica is not expected to be ready or to have a DNS record.
 func (m ReplicaStatus) passing() bool {
 	return m.Move == regions.MoveJoins || m.Move == regions.MoveLeaves
 }
 
-// byMoves says what a run does by the moves on record, which tell more than its command and its changes.
+// byMoves describes a run by the recorded membership changes, which are more precise than its command and planned changes.
 func (s roster) byMoves(r *condition.Run) {
 	if len(s.Moves) == 0 || r.Work == condition.Removing {
 		return

@@ -6,15 +6,14 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// The states of a replica's name.
+// Values of ReplicaStatus.DNSState.
 const (
 	nameRight   = "right"
 	nameWrong   = "wrong"
 	nameUnknown = "unknown"
 )
 
-// AskNames compares the answers of the name server for each replica's name with its pod. It asks for all names at once, so a
-// silent name server costs a single time-out.
+// AskNames compares each replica's DNS record with its pod IPs. Lookups run in parallel, so an unreachable DNS server costs one timeout.
 func (s *Status) AskNames(lookup func(name string) ([]string, error)) {
 	var group sync.WaitGroup
 	defer group.Wait()

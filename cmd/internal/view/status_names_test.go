@@ -22,7 +22,7 @@ spec:
     - {name: west, clusters: [{name: usw1, replicas: 1}]}
 `
 
-// If a database was taken over in two clusters, the status says that its replicas are mistaken for one another.
+// This happens when a database is adopted in two clusters.
 func TestStatusOfSharedNames(t *testing.T) {
 	t.Parallel()
 	topology, problems := regions.Parse([]byte(ownManifests), "topology.yaml")

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// How many ranges are left is said whichever rule is the weakest, and so is that nobody knows.
+// The number of remaining ranges, or that it is unknown, is shown whichever rule is the weakest.
 func TestRangesThatAreNotSpreadAreNamed(t *testing.T) {
 	t.Parallel()
 	usual, fewer := regions.Replication{Of: "RANGE default", Voters: 5}, regions.Replication{Of: "DATABASE small", Voters: 3}

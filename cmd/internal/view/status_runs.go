@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// runs returns the run that is at work, and what is left of one that ended early. That one is on record is not enough for the latter:
-// the clusters have to show that something is half done.
+// runs returns the active run, or else an unfinished one. A record alone does not make a run unfinished: the clusters must show partial
+// changes.
 func (s *Status) runs(f condition.Facts) (at, left *condition.Run) {
-	known, _ := regions.VotesOf(s.topology, nil).Runs(s.states, s.Time) // of damaged records `quorate history` tells
+	known, _ := regions.VotesOf(s.topology, nil).Runs(s.states, s.Time) // `quorate history` reports corrupt entries
 	known = slices.DeleteFunc(known, func(r regions.KnownRun) bool { return r.Denied })
 	for _, r := range known {
 		if r.Alive && (s.Died == nil || !s.Died(r.ID)) {
@@ -30,7 +30,7 @@ func (s *Status) runs(f condition.Facts) (at, left *condition.Run) {
 	return nil, s.left(f, last)
 }
 
-// lockedBy returns who has the lock without a run on record: one that is only beginning.
+// lockedBy returns the holder of a lock whose run is just starting and is not recorded yet.
 func (s *Status) lockedBy(known []regions.KnownRun) string {
 	for _, state := range s.states {
 		l := state.Lease
@@ -43,7 +43,7 @@ func (s *Status) lockedBy(known []regions.KnownRun) string {
 	return ""
 }
 
-// left returns what a run has left half done; nil: nothing of that is seen.
+// left returns nil if the clusters show no unfinished work.
 func (s *Status) left(f condition.Facts, last regions.KnownRun) *condition.Run {
 	ended, how := endedEarly(last)
 	if len(s.Moves) > 0 {
@@ -72,7 +72,7 @@ func (s *Status) left(f condition.Facts, last regions.KnownRun) *condition.Run {
 	return s.leftUndone(f, last)
 }
 
-// leftUndone is left where no move, restart or evacuation is under way.
+// leftUndone handles the cases without a membership change, restart or evacuation in progress.
 func (s *Status) leftUndone(f condition.Facts, last regions.KnownRun) *condition.Run {
 	ended, how := endedEarly(last)
 	unfinished := !f.HasData && !f.Nothing && len(f.Silent) == 0
@@ -90,7 +90,7 @@ func (s *Status) leftUndone(f condition.Facts, last regions.KnownRun) *condition
 	return out
 }
 
-// endedEarly says when and how a run ended before it was done; how is empty if it was done, or if there was none.
+// endedEarly returns when and how a run ended early. how is empty if it completed or does not exist.
 func endedEarly(r regions.KnownRun) (at time.Time, how string) {
 	switch r.Outcome {
 	case regions.OutcomeDone:
@@ -106,7 +106,7 @@ func endedEarly(r regions.KnownRun) (at time.Time, how string) {
 	return r.Told, "has probably crashed; it last reported progress"
 }
 
-// halfDone reports whether the clusters show that a run ended early. If run is empty, no lock counts.
+// halfDone reports whether the clusters show that a run ended early. If run is empty, locks are ignored.
 func (s *Status) halfDone(f condition.Facts, run string) bool {
 	return f.WayBack || f.Outdated+len(f.Missing) > 0 || slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
 		record, lease := state.Record, state.Lease
@@ -117,7 +117,7 @@ func (s *Status) halfDone(f condition.Facts, run string) bool {
 	})
 }
 
-// run says what a run does, and how far it is, as the clusters show it.
+// run derives a run's activity and progress from the clusters.
 func (s *Status) run(f condition.Facts, r regions.KnownRun) *condition.Run {
 	changes := regions.ChangesOf(s.states, r.ID)
 	out := &condition.Run{Who: r.Who, Began: r.Started, Next: s.continues(r)}
@@ -148,12 +148,11 @@ func (s *Status) run(f condition.Facts, r regions.KnownRun) *condition.Run {
 	case condition.Restoring:
 		_, out.Done, out.Total = s.region(out.Where)
 		out.Next = "quorate region restore " + regions.InLine(out.Where)
-	default: // how far it is cannot be seen in the replicas
+	default: // the replicas do not show this run's progress
 	}
 	return out
 }
 
-// region counts the replicas of a region: those whose pods are there, those that are ready, and those that it should have.
 func (s *Status) region(name string) (there, ready, wanted int) {
 	for _, c := range s.Clusters {
 		if c.Region != name {
@@ -171,7 +170,7 @@ func (s *Status) region(name string) (there, ready, wanted int) {
 	return there, ready, wanted
 }
 
-// since counts the replicas that are done, and notes since when those are ready that became so while the run lasted.
+// since counts the ready replicas that satisfy done, and adds to r the times at which they became ready during the run.
 func (s *Status) since(r *condition.Run, done func(ReplicaStatus) bool) int {
 	n := 0
 	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
@@ -186,8 +185,8 @@ func (s *Status) since(r *condition.Run, done func(ReplicaStatus) bool) int {
 	return n
 }
 
-// updatedTo tells which replicas an update has reached. Before a cluster has the new template, its replicas seem to run the newest one,
-// so the version counts too where that is what changes.
+// updatedTo reports which replicas an update has reached. It also compares the image version, because replicas appear up to date until
+// their cluster has the new template.
 func updatedTo(changes []regions.Change) func(ReplicaStatus) bool {
 	to := ""
 	for _, c := range changes {
@@ -198,7 +197,7 @@ func updatedTo(changes []regions.Change) func(ReplicaStatus) bool {
 	return func(m ReplicaStatus) bool { return m.Updated && (to == "" || strings.HasSuffix(m.Image, to)) }
 }
 
-// restarting says how far restarts are that were begun and are not finished; nil: there are none.
+// restarting returns nil if no restart is in progress.
 func (s *Status) restarting() *condition.Run {
 	var out *condition.Run
 	for _, state := range s.states {

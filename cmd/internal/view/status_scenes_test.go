@@ -18,7 +18,7 @@ type stateScene struct {
 	edit func(*scene)
 }
 
-// stateScenes has a scene for each state, by the name of its golden file.
+// stateScenes returns at least one case for each state, keyed by the name of its golden file.
 func stateScenes() map[string]stateScene {
 	out := map[string]stateScene{
 		"well":          {condition.Well, func(*scene) {}},
@@ -79,7 +79,7 @@ func stateScenes() map[string]stateScene {
 			s.run("quorate apply", regions.OutcomeInterrupted, version())
 			s.updating("use1/bank-2", "use1/bank-1", "use1/bank-0", "usw1/bank-2")
 		}},
-		"unfinished-rollback": {condition.Unfinished, func(s *scene) { // another one would go further back
+		"unfinished-rollback": {condition.Unfinished, func(s *scene) { // another rollback would go further back
 			s.run("quorate rollback", regions.OutcomeFailed, version())
 			s.updating("use1/bank-2")
 			s.wanted = "sets"
@@ -128,7 +128,6 @@ func stateScenes() map[string]stateScene {
 	return out
 }
 
-// workScenes are those in which a run is at work.
 func workScenes() map[string]stateScene {
 	update := func(s *scene) {
 		s.run("quorate apply", "", version())
@@ -181,7 +180,6 @@ func workScenes() map[string]stateScene {
 	}
 }
 
-// certificates has certificates that end in so many days.
 func (s *scene) certificates(days int) {
 	s.topology.Spec.TLS.Mode = regions.TLSBuiltin
 	issued := s.now.AddDate(0, 0, days).Add(-certificates.Lifetime)
@@ -198,7 +196,7 @@ func (s *scene) paused() {
 	s.record(func(r *regions.Record) { r.Control.Pause = &regions.Pause{On: true, By: "bob@desk", At: s.ago(10)} })
 }
 
-// restarting has restarts on record in usw1, some of which are done: the pods of others are still the former ones.
+// restarting records a restart of usw1 in which the first done pods have been replaced.
 func (s *scene) restarting(done int) {
 	pods := map[string]string{}
 	state := &s.in("usw1").State
@@ -211,7 +209,6 @@ func (s *scene) restarting(done int) {
 	state.Record.Restart = &regions.RestartRecord{Scope: "usw1", Pods: pods}
 }
 
-// renewed has the run renew its lock.
 func (s *scene) renewed(at time.Time) {
 	for i := range s.observed {
 		s.observed[i].State.Lease.RenewTime = at

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scene is a deployment of nine replicas in three regions, as all clusters show it.
+// scene is the observed state of nine replicas in three regions.
 type scene struct {
 	t        *testing.T
 	now      time.Time
@@ -78,7 +78,7 @@ func (s *scene) in(cluster string) *planner.Observation {
 
 func (s *scene) ago(minutes int) time.Time { return s.now.Add(-time.Duration(minutes) * time.Minute) }
 
-// down has replicas of a cluster not ready for half an hour.
+// down makes replicas not ready since 28 minutes ago.
 func (s *scene) down(cluster string, ordinals ...int) {
 	for _, n := range ordinals {
 		pod := &s.in(cluster).State.Pods[n]
@@ -92,14 +92,13 @@ func (s *scene) silent(clusters ...string) {
 	}
 }
 
-// record changes what all clusters have on record.
 func (s *scene) record(change func(*regions.Record)) {
 	for i := range s.observed {
 		change(&s.observed[i].State.Record)
 	}
 }
 
-// run puts a run on record that began 20 minutes ago. Without an outcome it is at work.
+// run records a run that started 20 minutes ago. Without an outcome, it is active and holds the lock.
 func (s *scene) run(command string, outcome regions.Outcome, changes ...regions.Change) {
 	run := regions.RunRecord{
 		ID: "20260302T141000Z-0a1b2c", Who: "ana@laptop", Command: command, Started: s.ago(20), Told: s.ago(2), Steps: 34, Done: 12,
@@ -123,7 +122,7 @@ func (s *scene) run(command string, outcome regions.Outcome, changes ...regions.
 	}
 }
 
-// updating has a new template everywhere, which has reached some replicas: the last one of them 2 minutes ago, each after 3 minutes.
+// updating sets a new template everywhere and updates the given replicas, 3 minutes apart, the last one 2 minutes ago.
 func (s *scene) updating(replicas ...string) {
 	for i := range s.observed {
 		set := &s.observed[i].State.StatefulSets[0]
@@ -163,7 +162,6 @@ func version() regions.Change {
 	return regions.Change{Kind: regions.ChangeVersion, From: "v25.4.0", To: "v25.4.1"}
 }
 
-// Each state has its sentence, and a page that agrees with it.
 func TestStatesOfAStatus(t *testing.T) {
 	t.Parallel()
 	codes := map[condition.Code]bool{}
@@ -187,7 +185,7 @@ func TestStatesOfAStatus(t *testing.T) {
 	}
 }
 
-// Whatever the page shows in red or yellow is not well, and the sentence above it does not say so.
+// A page with red or yellow text never has a healthy summary.
 func TestNothingIsWellAboveWhatIsNot(t *testing.T) {
 	t.Parallel()
 	for name, test := range stateScenes() {
@@ -203,7 +201,7 @@ func TestNothingIsWellAboveWhatIsNot(t *testing.T) {
 	}
 }
 
-// A run that dies after its last change leaves its lock, and the same command has nothing to do. So the sentence names what frees it.
+// A run that crashes after its last change leaves its lock behind, and re-running it would do nothing.
 func TestWhatFreesTheLockOfADeadRun(t *testing.T) {
 	t.Parallel()
 	const run = "20260302T141000Z-0a1b2c"

@@ -30,8 +30,7 @@ spec:
       clusters: [{name: usw1, replicas: 1, zones: [c]}]
 `
 
-// A status with everything that can be wrong at 3 a.m.: the lock of a dead run, a pod that does not start, a name with a wrong
-// answer, another one for which nobody could be asked, and a cluster that does not answer.
+// This covers the lock of a crashed run, a pod that does not start, a wrong DNS answer, a failed DNS lookup and an unreachable cluster.
 func TestStatus(t *testing.T) {
 	topology, problems := regions.Parse([]byte(topologyText), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
@@ -81,7 +80,6 @@ func TestStatus(t *testing.T) {
 	golden.Assert(t, out.String(), "status-nothing-seen.golden")
 }
 
-// TestStatusBeforeAnInstallation: without a database there is no quorum to be without.
 func TestStatusBeforeAnInstallation(t *testing.T) {
 	t.Parallel()
 	topology, _ := regions.Parse([]byte(topologyText), "topology.yaml")
@@ -94,7 +92,6 @@ func TestStatusBeforeAnInstallation(t *testing.T) {
 	}
 }
 
-// A status shows what people have deleted but Kubernetes has not removed yet.
 func TestStatusOfWhatGoes(t *testing.T) {
 	t.Parallel()
 	topology, _ := regions.Parse([]byte(topologyText), "topology.yaml")
@@ -114,7 +111,7 @@ func TestStatusOfWhatGoes(t *testing.T) {
 	golden.Assert(t, out.String(), "status-of-what-goes.golden")
 }
 
-// Replicas that run without their StatefulSet are shown as they are, and the database does not count as uninstalled.
+// A database without StatefulSets does not count as uninstalled.
 func TestStatusWithoutSets(t *testing.T) {
 	t.Parallel()
 	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Ready: true, Loose: &regions.LoosePod{}}
@@ -133,7 +130,7 @@ func TestStatusWithoutSets(t *testing.T) {
 	}
 }
 
-// The status says which evacuated regions can be brought back, whatever else is silent.
+// An evacuated region is restorable if its own clusters are reachable.
 func TestRestorableRegions(t *testing.T) {
 	topology, problems := regions.Parse([]byte(topologyText), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Text prints the status for people: the state in one sentence, an overview, tables, and the details that fit in none of these.
+// Text prints the status as a summary sentence, an overview, tables and details.
 func (s *Status) Text(w io.Writer, style Style) {
 	s.judge()
 	style.text(w, style.paint(map[condition.Tone]string{condition.Good: green, condition.Fair: yellow, condition.Bad: red}[s.tone],
@@ -114,7 +114,6 @@ func (p statusPage) clusters() [][]string {
 	return rows
 }
 
-// cell returns text of others for a table, with a placeholder if there is none.
 func cell(text string) string { return cmp.Or(told(text), "-") }
 
 func (p statusPage) clusterState(c ClusterStatus) string {
@@ -231,7 +230,6 @@ func (p statusPage) dnsState(m ReplicaStatus) string {
 	return p.style.paint(red, "mismatch")
 }
 
-// brief shortens a problem to its reason.
 func brief(trouble string) string {
 	reason, _, _ := strings.Cut(trouble, ": ")
 	return reason

@@ -11,26 +11,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// VolumeStatus is a volume that is not as the topology says.
+// VolumeStatus is a volume that differs from the topology.
 type VolumeStatus struct {
 	ID          regions.ReplicaID `json:"id"`
 	Claim       string            `json:"claim"`
 	Fit         regions.Fit       `json:"fit"`
-	Size        string            `json:"size,omitempty"` // of its file system
-	Asks        string            `json:"asks"`           // the size in its claim
+	Size        string            `json:"size,omitempty"` // of the file system
+	Asks        string            `json:"asks"`           // the size in the PVC's spec
 	Wanted      string            `json:"wanted"`
 	Class       string            `json:"class,omitempty"`
 	WantedClass string            `json:"wanted_class,omitempty"`
-	// Stage is how far it has grown, and Answer what its driver said.
+	// Stage is the progress of the expansion, and DriverMessage is the storage driver's response.
 	Stage  regions.ResizeStage `json:"stage,omitempty"`
 	Answer string              `json:"answer,omitempty"`
-	// Command is the next one to give about it.
+	// Command is the suggested next command.
 	Command string `json:"command"`
-	next    string // that in a sentence
-	stuck   bool   // it has stopped growing
+	next    string // Command as a sentence
+	stuck   bool   // the expansion has stalled
 }
 
-// CompareVolumes finds the volumes and the StatefulSets whose size or class is not that of the built objects, given by cluster.
+// CompareVolumes finds the volumes and StatefulSets whose size or StorageClass differs from the desired objects of their cluster.
 func (s *Status) CompareVolumes(desired map[string][]map[string]any) {
 	for _, c := range s.Clusters {
 		at := slices.IndexFunc(s.states, func(state regions.ClusterState) bool { return state.Cluster == c.Name })
@@ -47,7 +47,7 @@ func (s *Status) CompareVolumes(desired map[string][]map[string]any) {
 	}
 }
 
-// shelf is the part of a status that is about volumes that are not as the topology says.
+// shelf is the part of a status about volumes that differ from the topology.
 type shelf struct{ s *Status }
 
 func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[string]any) {
@@ -70,7 +70,7 @@ func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[st
 	}
 }
 
-// grow says what helps a volume that is too small. remade: its StatefulSet has the templates of the topology.
+// grow suggests how to fix a volume that is too small.
 func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bool) {
 	resize := v.Claim.Resize
 	out.Command, out.next = "quorate apply", "run `quorate apply` to resume"
@@ -91,7 +91,7 @@ func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bo
 	}
 }
 
-// move says what helps a volume that is too large, or of another class.
+// move suggests how to fix a volume that is too large or has the wrong StorageClass.
 func (f shelf) move(out *VolumeStatus, remade bool) {
 	out.Command, out.next = "quorate replace --all", "run `quorate replace --all` to move the replicas to new volumes, one at a time"
 	if !remade {
@@ -103,7 +103,6 @@ func (f shelf) move(out *VolumeStatus, remade bool) {
 	}
 }
 
-// text says how the volume differs, after its name.
 func (v VolumeStatus) text() string {
 	if v.Fit == regions.OtherClass {
 		return "has StorageClass " + regions.InLine(v.Class) + " instead of " + regions.InLine(v.WantedClass)
@@ -118,12 +117,12 @@ func (v VolumeStatus) text() string {
 	return text
 }
 
-// rank puts first what has stopped growing, then what is too small.
+// rank sorts stalled expansions first, then running ones, then other volumes that are too small.
 func (v VolumeStatus) rank() int {
 	return slices.Index([]bool{v.stuck, v.Stage != "", v.Fit == regions.TooSmall, true}, true)
 }
 
-// facts says what matters most about the volumes; nil: all are as the topology says.
+// facts returns the most urgent difference, or nil if all volumes match the topology.
 func (f shelf) facts() *condition.Volumes {
 	if all := f.s.Volumes; len(all) > 0 {
 		v := slices.MinFunc(all, func(a, b VolumeStatus) int { return cmp.Compare(a.rank(), b.rank()) })
@@ -162,7 +161,6 @@ func (f shelf) advice(style Style) string {
 	return ""
 }
 
-// poolDetails returns what differs in one pool.
 func (f shelf) poolDetails(style Style, cluster string, p PoolStatus) []string {
 	var out []string
 	for _, v := range f.s.Volumes {
@@ -176,7 +174,7 @@ func (f shelf) poolDetails(style Style, cluster string, p PoolStatus) []string {
 	return out
 }
 
-// fitting counts the replicas whose volumes are all as the topology says.
+// fitting counts the replicas whose volumes all match the topology.
 func (f shelf) fitting() int {
 	n := 0
 	f.s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
@@ -187,7 +185,7 @@ func (f shelf) fitting() int {
 	return n
 }
 
-// leftBy reports whether a run set out to change volumes, and they are not as the topology says yet.
+// leftBy reports whether the run planned volume changes and the volumes still differ from the topology.
 func (f shelf) leftBy(run string) bool {
 	return f.facts() != nil && slices.ContainsFunc(regions.ChangesOf(f.s.states, run), func(c regions.Change) bool {
 		return c.Kind == regions.ChangeStorage || c.Kind == regions.ChangeReplaced

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// goes says which data is about to go; empty: none.
 func (s *Status) goes() string {
 	text := ""
 	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
@@ -31,7 +30,6 @@ func namespaceText(c ClusterStatus) string {
 	return "the namespace in " + c.Name + " is being deleted, along with its pods and PVCs"
 }
 
-// notAsked says what was not looked at: the names, or the database's own health.
 func (s *Status) notAsked() string {
 	text := ""
 	if s.Unasked {
@@ -45,7 +43,7 @@ func (s *Status) notAsked() string {
 	return text
 }
 
-// other is the first thing that is not well and has no state of its own; empty: there is none.
+// other returns the first problem that has no condition code of its own, or "".
 func (s *Status) other(f condition.Facts) string {
 	if s.unsure != nil {
 		return "the state ConfigMaps disagree: " + regions.OneLine(s.unsure.Error())
@@ -98,7 +96,6 @@ func poolTrouble(c ClusterStatus, p PoolStatus) string {
 	return ""
 }
 
-// wrongNames says how many names have no right answer; empty: all that were asked have.
 func (s *Status) wrongNames() string {
 	var wrong []string
 	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {

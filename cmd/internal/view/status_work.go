@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// commands has what some commands do, whatever their plans change. All others follow what is on record, or seen.
+// commands lists the commands whose activity does not depend on their plan.
 func commands() map[string]condition.Work {
 	return map[string]condition.Work{
 		"quorate drill run": condition.Drilling, "quorate destroy": condition.Removing, "quorate restart": condition.Restarting,
@@ -18,8 +18,8 @@ func commands() map[string]condition.Work {
 	}
 }
 
-// continues returns the command that goes on with a run: one that is known, since others can write the record. Once the topology
-// asks for what a rollback puts back, another one would go further back.
+// continues returns only known commands, because the recorded command is untrusted. Once the topology matches a rollback's target, it
+// suggests an apply, because another rollback would go further back.
 func (s *Status) continues(r regions.KnownRun) string {
 	switch command := r.Command; {
 	case command == "quorate rollback" && s.Wanted != "" && r.Sets == s.Wanted && !r.OnlyResizesBack():
@@ -34,8 +34,8 @@ func (s *Status) continues(r regions.KnownRun) string {
 	return "quorate apply"
 }
 
-// asBegun corrects the command that goes on where it would do less than the run set out to, or the opposite: the topology of a database
-// before it spreads lacks the clusters that the run adds.
+// asBegun corrects a command that would do less than the run intended, or undo it: the topology from before a multi-region expansion
+// lacks the clusters that the run adds.
 func (s *Status) asBegun(next string, r regions.KnownRun, changes []regions.Change) string {
 	others := func(c regions.Change) bool { return c.Kind != regions.ChangeReplaced }
 	if r.Command == "quorate replace" && len(slices.DeleteFunc(slices.Clone(changes), others)) > 1 {
@@ -48,10 +48,10 @@ func (s *Status) asBegun(next string, r regions.KnownRun, changes []regions.Chan
 	return next
 }
 
-// planning finds the commands in a sentence that make a plan of the topology.
+// planning matches the suggested commands that plan from a topology file.
 var planning = regexp.MustCompile("`quorate (apply|plan|replace|rollback)[^`]*")
 
-// withFile has these commands name the topology that the status is about.
+// withFile adds -f to the planning commands in a sentence.
 func (s *Status) withFile(sentence string) string {
 	return planning.ReplaceAllStringFunc(sentence, func(command string) string {
 		if s.File == "" || strings.Contains(command, " -f ") {
@@ -61,7 +61,6 @@ func (s *Status) withFile(sentence string) string {
 	})
 }
 
-// work says what a run does, and where.
 func work(f condition.Facts, command string, changes []regions.Change) (what condition.Work, where string) {
 	for _, c := range changes {
 		switch c.Kind {
@@ -69,7 +68,7 @@ func work(f condition.Facts, command string, changes []regions.Change) (what con
 			where = c.Where
 		case regions.ChangeDrilled:
 			where = c.To
-		default: // it is about all of it
+		default: // affects the whole deployment
 		}
 	}
 	if what, known := commands()[command]; known {
@@ -79,14 +78,14 @@ func work(f condition.Facts, command string, changes []regions.Change) (what con
 		if c.Shrinks() {
 			return condition.Shrinking, ""
 		}
-		if what, known := byChange()[c.Kind]; known { // if not, the next one may tell more
+		if what, known := byChange()[c.Kind]; known { // otherwise try the next change
 			return what, ""
 		}
 	}
 	switch {
 	case !f.HasData:
 		return condition.Installing, ""
-	case len(changes) == 0 && f.Outdated > 0: // a run of a former version
+	case len(changes) == 0 && f.Outdated > 0: // recorded by an older version
 		return condition.Updating, ""
 	case len(changes) == 0 && len(f.Missing) > 0:
 		return condition.Adding, ""
@@ -94,7 +93,6 @@ func work(f condition.Facts, command string, changes []regions.Change) (what con
 	return condition.Changing, where
 }
 
-// byChange has what a run does that sets out to change something.
 func byChange() map[regions.ChangeKind]condition.Work {
 	return map[regions.ChangeKind]condition.Work{
 		regions.ChangeInstalled:    condition.Installing,

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// While a database spreads, two topologies lie side by side, and a bare `quorate apply` takes back what the other one has begun.
+// A multi-region expansion has two topology files, and a bare `quorate apply` would revert what the other one started.
 func TestTheCommandThatGoesOnNamesItsTopology(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -20,7 +20,7 @@ func TestTheCommandThatGoesOnNamesItsTopology(t *testing.T) {
 		{wanted: "sets", command: "quorate apply"},
 		{file: "spread.yaml", wanted: "sets", command: "quorate apply -f spread.yaml"},
 		{former: true, wanted: "others", command: "quorate apply -f FILE-OF-THAT-RUN"},
-		{former: true, wanted: "sets", command: "quorate apply"}, // that run takes the cluster out
+		{former: true, wanted: "sets", command: "quorate apply"}, // that run removes the cluster
 	} {
 		s := newScene(t)
 		s.wanted = test.wanted
@@ -38,7 +38,6 @@ func TestTheCommandThatGoesOnNamesItsTopology(t *testing.T) {
 	}
 }
 
-// A run that replaces several replicas counts them all, and goes on with all.
 func TestReplacingAll(t *testing.T) {
 	t.Parallel()
 	s, plan := newScene(t), &planner.Plan{}

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Stub has a deployment's entry in the DNS of each cluster, as it is and as it would become.
+// Stub holds the current and desired stub domain entry of a deployment in each cluster's DNS configuration.
 type Stub struct {
 	FormatVersion string        `json:"format_version"`
 	Deployment    string        `json:"deployment"`
@@ -28,8 +28,8 @@ type StubCluster struct {
 	Changes bool     `json:"changes"` // something would be written
 	Notes   []string `json:"notes"`
 	Before  string   `json:"before,omitempty"`
-	After   string   `json:"after,omitempty"` // the whole text; empty: as before, or removed
-	// Whole: the view shows the whole text instead of the difference, since people have to copy it to another place.
+	After   string   `json:"after,omitempty"` // the full text; empty if it is unchanged or removed
+	// Whole prints the full text instead of a diff, for the user to copy elsewhere.
 	Whole bool `json:"-"`
 }
 
@@ -84,10 +84,9 @@ func (c StubCluster) text(w io.Writer, s Style) {
 	}
 }
 
-// shownAround is how many unchanged lines are shown around those that change.
 const shownAround = 2
 
-// lines prints the lines that change. The text must differ in only one place.
+// lines supports only texts that differ in one contiguous block.
 func (s Style) lines(w io.Writer, before, after string) {
 	old, edited := textLines(before), textLines(after)
 	head := 0

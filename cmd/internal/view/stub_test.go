@@ -5,7 +5,6 @@ import (
 	"testing"
 )
 
-// TestStubText: the text has the lines that change, with some lines around them.
 func TestStubText(t *testing.T) {
 	s := NewStub("bank", "bank.db.example.com")
 	s.Clusters = []StubCluster{

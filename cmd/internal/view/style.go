@@ -1,5 +1,6 @@
-// Package view renders plans, runs, statuses and reports, for people and for machines. It makes no decisions: everything that
-// it prints was decided before.
+// Package view formats plans, runs and statuses as text and JSON. It only presents data and never changes a cluster.
+//
+// Start with WritePlan in plan.go, NewStatus in status.go and ProgressPrinter in progress.go. sanitize.go escapes untrusted text.
 package view
 
 import (
@@ -8,16 +9,16 @@ import (
 	"time"
 )
 
-// Style says what the terminal can show.
+// Style describes the terminal's capabilities.
 type Style struct {
 	Colour bool
-	// Width is the number of columns that a line may take. With 0 lines are not wrapped, for readers that are not terminals.
+	// Width is the maximum line width in columns. Zero disables wrapping, for output that is not a terminal.
 	Width int
-	// ASCII: the terminal shows no other characters (RFC 20).
+	// ASCII restricts the output to ASCII (RFC 20).
 	ASCII bool
 }
 
-// The colours by their meaning. They are from the terminal's own palette, so they follow its light or dark theme.
+// SGR codes. The colours come from the terminal's palette, so they follow its theme.
 const (
 	plain  = "0"
 	faint  = "2"
@@ -48,7 +49,6 @@ func count(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// sign returns a sign, or its replacement for terminals that only show ASCII.
 func (s Style) sign(sign, ascii string) string {
 	if s.ASCII {
 		return ascii

@@ -9,14 +9,12 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// leastText is the narrowest column in which text is wrapped. On a narrower terminal the terminal itself wraps it.
+// leastText is the width below which wrapping is left to the terminal.
 const leastText = 16
 
-// columnGap separates two columns.
 const columnGap = "  "
 
-// table writes rows of cells in aligned columns, indented by two spaces. If a row does not fit the terminal, its last columns
-// are below it, each on a line of its own.
+// table writes aligned columns, indented by two spaces. Columns that do not fit go below their row, one per line.
 func (s Style) table(w io.Writer, rows [][]string) { s.writeTable(w, "  ", rows) }
 
 // headedTable writes a table whose first row is its header. A cell that does not fit beside the others is labelled with its header.
@@ -61,8 +59,7 @@ func (s Style) writeTable(w io.Writer, indent string, rows [][]string) {
 	}
 }
 
-// joined puts the third column beside the second where there is room for it in a row, although there is not in every row: one long
-// cell would otherwise put the whole column below.
+// joined moves the third cell next to the second in each row that has room, so that one long cell does not push the whole column below.
 func (s Style) joined(rows [][]string) [][]string {
 	widths := columnWidths(rows)
 	if s.Width == 0 || len(widths) < 3 || s.beside(len("  "), widths) > 2 {
@@ -86,10 +83,8 @@ func (s Style) joined(rows [][]string) [][]string {
 	return out
 }
 
-// width returns how many columns a text takes when it is shown.
 func width(text string) int { return ansi.StringWidth(unbroken(text)) }
 
-// columnWidths returns the widths of a table's columns, as shown.
 func columnWidths(rows [][]string) []int {
 	var widths []int
 	for _, row := range rows {
@@ -103,7 +98,7 @@ func columnWidths(rows [][]string) []int {
 	return widths
 }
 
-// beside returns how many columns are on one line: all that fit, but at least two.
+// beside returns how many columns fit on one line, but at least two.
 func (s Style) beside(indent int, widths []int) int {
 	if s.Width == 0 {
 		return len(widths)
@@ -119,13 +114,11 @@ func (s Style) beside(indent int, widths []int) int {
 	return len(widths)
 }
 
-// note writes a note.
 func (s Style) note(w io.Writer, text string) {
 	s.text(w, s.paint(yellow, "note:")+" "+text, len("note: "))
 }
 
-// text writes one line, even if text of others is in it. If the line does not fit, it is wrapped between words, and the rest is
-// indented by hang columns.
+// text sanitizes a line and wraps it between words, with a hanging indent.
 func (s Style) text(w io.Writer, line string, hang int) {
 	line = unbroken(line)
 	if s.Width == 0 || s.Width-hang < leastText || width(line) <= s.Width {
@@ -142,15 +135,14 @@ func (s Style) text(w io.Writer, line string, hang int) {
 		switch {
 		case used:
 			now += " " + word
-		case word != "": // a line does not begin with the spaces at which it was wrapped
+		case word != "": // drop the spaces at a line break
 			now, used = now+word, true
 		}
 	}
 	fmt.Fprintln(w, strings.TrimRight(now, " "))
 }
 
-// Lines writes a text of several lines, each wrapped between words if it does not fit. The rest of a wrapped line is indented
-// two columns deeper than its beginning.
+// Lines wraps each line of a text, and indents its continuation by two more columns.
 func Lines(w io.Writer, s Style, text string) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\n")

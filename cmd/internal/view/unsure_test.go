@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// As long as copies of the data may be missing, no line of a run says what can fail safely.
 func TestNothingIsClaimedUntilTheDatabaseHasToldOfItsCopies(t *testing.T) {
 	t.Parallel()
 	r := sampleRun()

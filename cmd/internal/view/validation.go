@@ -10,11 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// hanging is how far the lines below the first one of a problem are to the right.
 const hanging = 4
 
-// Validation prints the problems of a topology for people, each as file:line: severity, and ends with the verdict.
-// guaranteed is set if the manifests guarantee less than the survival goal.
+// Validation prints a topology's problems and the verdict. guaranteed is set if the manifests guarantee less than the survival goal.
 func Validation(w io.Writer, s Style, file string, t *regions.Topology, problems regions.Problems, guaranteed *planner.Guarantee) {
 	Problems(w, s, file, problems)
 	if n := len(problems.Errors()); n > 0 {
@@ -54,7 +52,7 @@ func severity(s Style, severity regions.Severity) string {
 	return string(severity)
 }
 
-// promiseLine states both promises, even if they were computed.
+// promiseLine states both survival goals, even if they are defaults.
 func promiseLine(t *regions.Topology, guaranteed *planner.Guarantee) string {
 	replicas, clusters := len(t.Replicas()), len(t.OrderedClusters())
 	steady, updating := survivalClaims(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
@@ -75,7 +73,6 @@ func ValidationJSON(w io.Writer, problems regions.Problems) error {
 	return document(w, doc)
 }
 
-// document prints one indented JSON document.
 func document(w io.Writer, v any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)

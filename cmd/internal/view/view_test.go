@@ -54,15 +54,14 @@ func samplePlan() *planner.Plan {
 	}
 }
 
-// A whole plan for people: the same change in two clusters is shown once, a health check and a soak are in the line of their
-// step, and no line ends with a space.
+// A change to two clusters is shown once, a health check and a soak share their step's line, and no line ends with a space.
 func TestPlan(t *testing.T) {
 	var out bytes.Buffer
 	Plan(&out, Style{}, samplePlan())
 	golden.Assert(t, out.String(), "plan.golden")
 }
 
-// A plan that cannot or must not run says so at the end, and gives the reasons before.
+// The reasons come first, and the last line says that the plan cannot run.
 func TestPlanThatMayNotRun(t *testing.T) {
 	p := samplePlan()
 	refusal := planner.Refusal{Code: "breaks-promise", Cluster: "use1", Message: "the quorum would be lost", Hint: "restore a region"}
@@ -76,7 +75,6 @@ func TestPlanThatMayNotRun(t *testing.T) {
 	golden.Assert(t, out.String(), "plan-cannot-run.golden")
 }
 
-// Nobody reads that there is nothing to do while replicas are down, although no step can bring them back.
 func TestNothingToDoWhileReplicasAreDown(t *testing.T) {
 	p := &planner.Plan{Promise: planner.Promise{InForce: true, AtRest: regions.Exposure{Slack: 2}, Now: regions.Exposure{Slack: 2}}}
 	well := planSummary(p)
@@ -86,7 +84,6 @@ func TestNothingToDoWhileReplicasAreDown(t *testing.T) {
 	}
 }
 
-// Only terminals get colours.
 func TestColour(t *testing.T) {
 	var plain, coloured bytes.Buffer
 	Plan(&plain, Style{}, samplePlan())

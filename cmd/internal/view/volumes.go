@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Volumes lists the disks that the replicas of a deployment have given up.
+// Volumes lists a deployment's retained volumes.
 type Volumes struct {
 	FormatVersion string   `json:"format_version"`
 	Deployment    string   `json:"deployment"`
 	Volumes       []Volume `json:"volumes"`
-	// Silent are the clusters that did not answer, and may have more.
+	// Silent lists the clusters that could not be read, which may have more volumes.
 	Silent []string `json:"silent,omitempty"`
 	// Unchecked are the clusters in which the list may be incomplete.
 	Unchecked []Unchecked `json:"unchecked,omitempty"`
@@ -28,34 +28,34 @@ type Unchecked struct {
 	Reason  string `json:"reason"`
 }
 
-// Volume is one disk that was given up.
+// Volume is a volume that was retained when its replica was removed or replaced.
 type Volume struct {
 	Cluster string            `json:"cluster"`
 	Claim   string            `json:"claim"`
-	Replica regions.ReplicaID `json:"replica"` // whose it was
+	Replica regions.ReplicaID `json:"replica"` // the previous owner
 	Since   time.Time         `json:"since,omitzero"`
 	Size    string            `json:"size,omitempty"`
 	Volume  string            `json:"volume,omitempty"`
 	State   string            `json:"state"` // kept | left | deleting | unbound | in-use | unknown
-	// ReclaimPolicy is the one that the volume gets back when it is deleted.
+	// ReclaimPolicy is the original policy, which is restored when the volume is deleted.
 	ReclaimPolicy string `json:"reclaim_policy,omitempty"`
-	// ClusterRemoved: its cluster is no longer part of the deployment, so `quorate volumes delete` does not reach it.
+	// ClusterRemoved means that the cluster has left the deployment, so `quorate volumes delete` cannot reach the volume.
 	ClusterRemoved bool `json:"cluster_removed,omitempty"`
 	// DeleteCommand deletes a PV in a removed cluster. It is absent if the PV could not be read.
 	DeleteCommand string `json:"delete_command,omitempty"`
 }
 
-// The states of a Volume.
+// Values of RetainedVolume.State.
 const (
 	volumeKept     = "kept"
-	volumeLeft     = "left" // its claim still has the replica's name
+	volumeLeft     = "left" // the PVC still has its original name
 	volumeDeleting = "deleting"
 	volumeUnbound  = "unbound" // the PV has no PVC
 	volumeInUse    = "in-use"  // the PV is still bound to its replica's PVC
 	volumeUnknown  = "unknown" // the PV could not be read
 )
 
-// NewVolumes collects the disks of the clusters that answered.
+// NewVolumes collects the retained volumes of the reachable clusters.
 func NewVolumes(deployment string, observed []planner.Observation) Volumes {
 	out := Volumes{FormatVersion: planner.FormatVersion, Deployment: deployment, Volumes: []Volume{}}
 	for _, o := range observed {
@@ -117,7 +117,7 @@ func (v *Volumes) AddRemoved(cluster regions.RemovedCluster, disks []regions.Kep
 	}
 }
 
-// Text prints one line per disk, and a warning for each that could come back by itself.
+// Text prints one line per volume, and a warning for each that needs attention.
 func (v Volumes) Text(w io.Writer, s Style) {
 	v.list(w, s)
 	for _, u := range v.Unchecked {

@@ -12,8 +12,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// Watching shows a status again and again: on a terminal in place, elsewhere as a new block or a line of JSON whenever anything
-// has changed except the time, and sizes by less than a percent.
+// Watching prints successive statuses. On a terminal it redraws in place. Elsewhere it prints a new block or JSON line after each change,
+// ignoring the time and size changes below one percent.
 type Watching struct {
 	out     io.Writer
 	style   Style
@@ -23,7 +23,7 @@ type Watching struct {
 	last    string
 }
 
-// NewWatching begins to watch. screen is the terminal to draw on, or nil if there is none. It must be closed.
+// NewWatching returns a watcher, which the caller must close. screen is the terminal to draw on, or nil.
 func NewWatching(out io.Writer, screen *Screen, style Style, asJSON bool) *Watching {
 	w := &Watching{out: out, style: style, json: asJSON}
 	if screen != nil && !asJSON {
@@ -34,7 +34,7 @@ func NewWatching(out io.Writer, screen *Screen, style Style, asJSON bool) *Watch
 	return w
 }
 
-// Show shows the newest status. It fails if the reader went away.
+// Show shows the latest status. It fails if the output is closed.
 func (w *Watching) Show(s *Status) error {
 	if w.program != nil {
 		w.program.Send(s)
@@ -57,7 +57,7 @@ func (w *Watching) Show(s *Status) error {
 	return err
 }
 
-// render returns the status without its time, to see whether it has changed.
+// render omits the timestamp.
 func (w *Watching) render(s *Status) (string, error) {
 	var text bytes.Buffer
 	if !w.json {
@@ -81,7 +81,6 @@ func (w *Watching) Close() {
 	w.program = nil
 }
 
-// pageModel is a status that is redrawn in place.
 type pageModel struct {
 	style  Style
 	height int
@@ -108,7 +107,7 @@ func (m pageModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 	return m, nil
 }
 
-// View returns the page, cut to the height of the terminal.
+// View returns the page, truncated to the terminal's height.
 func (m pageModel) View() tea.View { return drawn(m.page()) }
 
 func (m pageModel) page() string {

@@ -12,28 +12,27 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// ZoneChanges is what would change in one zone of a name server.
+// ZoneChanges holds the planned changes to one DNS zone on one server.
 type ZoneChanges struct {
 	Server    string         `json:"server"`
 	Zone      string         `json:"zone"`
 	Serial    uint32         `json:"serial"`
-	Blind     string         `json:"blind,omitempty"` // what could not be read; empty: all of it was read
+	Blind     string         `json:"blind,omitempty"` // what could not be read, if anything
 	Changes   []dns.Change   `json:"changes"`
 	Ownership int            `json:"ownership_changes"` // names for which only the ownership record changes
 	Obstacles []dns.Obstacle `json:"obstacles,omitempty"`
 	Edited    []dns.Edit     `json:"edited,omitempty"`
 	Kept      []string       `json:"kept,omitempty"`
-	Error     string         `json:"error,omitempty"` // why nothing is known, or nothing may be changed
+	Error     string         `json:"error,omitempty"` // why the zone cannot be read or changed
 }
 
-// ZonesDocument are the zones of all servers.
+// ZonesDocument holds the planned changes to the DNS zones of all servers.
 type ZonesDocument struct {
 	Deployment string            `json:"deployment"`
 	Zones      []ZoneChanges     `json:"zones"`
-	Unread     map[string]string `json:"unread,omitempty"` // clusters that do not answer, and why
+	Unread     map[string]string `json:"unread,omitempty"` // the error of each cluster
 }
 
-// zonesSummary counts record sets.
 type zonesSummary struct {
 	Create int `json:"create"`
 	Update int `json:"update"`
@@ -76,15 +75,15 @@ func (d ZonesDocument) encoded(kind string) any {
 	}{planner.FormatVersion, kind, d, d.summary()}
 }
 
-// ZonesJSON prints the zones as one document.
+// ZonesJSON prints the plan as one document.
 func ZonesJSON(w io.Writer, d ZonesDocument) error { return document(w, d.encoded("")) }
 
-// ZonesLine prints the zones as one line of JSON, the first of an apply's output.
+// ZonesLine prints the plan as the first JSON line of an apply.
 func ZonesLine(w io.Writer, d ZonesDocument) error {
 	return json.NewEncoder(w).Encode(d.encoded("dns-plan"))
 }
 
-// Zones prints the zones for people: what would change, what is in the way, and what cannot be seen.
+// Zones prints each zone's changes, conflicts and read errors.
 func Zones(w io.Writer, s Style, d ZonesDocument) {
 	fmt.Fprintf(w, "%s\n", s.paint(bold, "DNS plan for "+d.Deployment))
 	for _, z := range d.Zones {
@@ -98,7 +97,7 @@ func Zones(w io.Writer, s Style, d ZonesDocument) {
 	s.text(w, d.lastLine(), 0)
 }
 
-// lastLine sums up what would change, and what would still be wrong afterwards.
+// lastLine summarises the changes and the problems that would remain.
 func (d ZonesDocument) lastLine() string {
 	total, ownership, blocked := d.summary(), 0, 0
 	for _, z := range d.Zones {
@@ -127,7 +126,7 @@ func (d ZonesDocument) lastLine() string {
 	return "No changes. The DNS zones match the clusters."
 }
 
-// String says how many record sets change.
+// String formats the counts.
 func (s zonesSummary) String() string {
 	return fmt.Sprintf("%d to create, %d to update, %d to delete", s.Create, s.Update, s.Delete)
 }
@@ -169,7 +168,6 @@ func zone(w io.Writer, s Style, z ZoneChanges) {
 	}
 }
 
-// becomes shows a record set before and after the change.
 func becomes(s Style, c dns.Change) string {
 	before, after := values(c.Type, c.Before), values(c.Type, c.After)
 	switch {
@@ -185,7 +183,7 @@ func becomes(s Style, c dns.Change) string {
 	return s.paint(faint, before) + s.sign(" → ", " -> ") + after
 }
 
-// renewed says how a set of many records changes.
+// renewed counts the added and removed records of a large set.
 func renewed(c dns.Change) string {
 	var parts []string
 	if n := len(without(c.After, c.Before)); n > 0 {
@@ -200,11 +198,10 @@ func renewed(c dns.Change) string {
 	return count(len(c.After), "record", "records") + " (" + strings.Join(parts, ", ") + ")"
 }
 
-// shownServices is how many SRV records of a set people see. Each contains the name of a replica, and more of them would be too
-// wide for the table.
+// More SRV records, each with a replica's name, would be too wide for the table.
 const shownServices = 2
 
-// values returns the values of a record set. SRV records are separated by commas, since they contain spaces.
+// values separates SRV records with commas, because they contain spaces.
 func values(of dns.Type, all []string) string {
 	switch {
 	case of == dns.TypeSRV && len(all) > shownServices:
@@ -226,7 +223,7 @@ func found(sets []dns.RecordSet) string {
 	return strings.Join(out, ", ")
 }
 
-// some returns the first few names, and how many more there are.
+// some returns the first few names and the number of the others.
 func some(names []string) string {
 	const shown = 5
 	out := make([]string, 0, shown)
@@ -240,7 +237,7 @@ func some(names []string) string {
 	return text
 }
 
-// NameResult says what happened to the changes of one name. Error is empty if they were made.
+// NameResult is the result of updating one DNS name. Error is empty on success.
 type NameResult struct {
 	Server string `json:"server"`
 	Zone   string `json:"zone"`
@@ -274,7 +271,7 @@ func NameResultsLines(w io.Writer, results []NameResult) error {
 	}{planner.FormatVersion, "dns-end", changed, len(results) - changed})
 }
 
-// NameResults prints what happened to every name.
+// NameResults prints the result for every name.
 func NameResults(w io.Writer, s Style, results []NameResult) {
 	fmt.Fprintln(w)
 	changed := 0

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// The last line of a plan without changes does not say that all is well if it is not.
 func TestZonesLastLine(t *testing.T) {
 	blocked := ZoneChanges{Zone: "example.com.", Server: "ns:53", Obstacles: []dns.Obstacle{{Name: "a.example.com.", Why: "it is taken"}}}
 	create := dns.Change{Action: dns.Create, Name: "b.example.com.", Type: dns.TypeA, After: []string{"10.0.0.1"}}
@@ -32,7 +31,7 @@ func TestZonesLastLine(t *testing.T) {
 	golden.Assert(t, said.String(), "zones-last-line.golden")
 }
 
-// SRV records contain spaces, so they are separated visibly.
+// SRV records contain spaces, so they need a visible separator.
 func TestZonesTellServicesApart(t *testing.T) {
 	change := dns.Change{
 		Action: dns.Create, Name: "_sql._tcp.example.com.", Type: dns.TypeSRV,
@@ -45,8 +44,7 @@ func TestZonesTellServicesApart(t *testing.T) {
 	}
 }
 
-// A set of many services takes one line: each of its records contains the name of a replica, and all of them would be too wide
-// for the table.
+// Listing all records would be too wide for the table.
 func TestZonesCountServices(t *testing.T) {
 	t.Parallel()
 	record := func(names string) []string {
@@ -71,7 +69,6 @@ func TestZonesCountServices(t *testing.T) {
 	}
 }
 
-// Programs can go through the lists without checking for null.
 func TestZonesJSONHasNoNull(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder

@@ -1,7 +1,7 @@
 //go:build ignore
 
-// CoreDNS without the plugins that need clients of clouds, of tracing services or of other stores: those are more to
-// compile than all others together, and nothing here asks for them.
+// This is CoreDNS without the plugins that depend on cloud, tracing or datastore clients. The sandbox does not use them, and they take
+// longer to compile than all other plugins combined.
 package main
 
 import (

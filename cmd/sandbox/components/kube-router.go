@@ -1,7 +1,7 @@
 //go:build ignore
 
-// kube-router's agent for NetworkPolicies, without its router and its proxy: those need clients of clouds and of BGP,
-// and with them more than a third of all packages. It takes kube-router's own flags.
+// This is kube-router's NetworkPolicy controller, without the router and the service proxy. Those depend on cloud and BGP clients, which
+// account for more than a third of the packages. It accepts kube-router's flags.
 package main
 
 import (
@@ -31,7 +31,7 @@ func main() {
 	}
 }
 
-// run enforces policies until it is told to end.
+// run enforces NetworkPolicies until it receives SIGINT or SIGTERM.
 func run(config *options.KubeRouterConfig) error {
 	access, err := clientcmd.BuildConfigFromFlags("", config.Kubeconfig)
 	if err != nil {
@@ -65,7 +65,7 @@ func run(config *options.KubeRouterConfig) error {
 	}
 	beats := make(chan *healthcheck.ControllerHeartbeat)
 	go func() {
-		for range beats { // nobody asks here how it is
+		for range beats { // Discard heartbeats: there is no health endpoint.
 		}
 	}()
 	var ended sync.WaitGroup

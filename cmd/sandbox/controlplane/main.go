@@ -1,11 +1,10 @@
 //go:build controlplane
 
-// Command controlplane is Kubernetes in one file: it is etcd, kube-apiserver, kube-controller-manager,
-// kube-scheduler, kubelet, kube-proxy or kubectl, whichever name it is called by. One binary links the
-// packages that they share once, which makes the sandbox's slowest build bearable.
+// Command controlplane is a multi-call Kubernetes binary. Depending on the name by which it is invoked, it runs etcd, kube-apiserver,
+// kube-controller-manager, kube-scheduler, kubelet, kube-proxy or kubectl. Linking the shared packages only once shortens the sandbox's
+// slowest build.
 //
-// The build tag keeps `go build ./...` and `go test ./...` of the module quick; `sandbox build`
-// passes it.
+// The build tag, which `sandbox build` sets, keeps `go build ./...` and `go test ./...` fast.
 package main
 
 import (
@@ -62,7 +61,7 @@ func run(command *cobra.Command) {
 	os.Exit(cli.Run(command))
 }
 
-// kubectl sets the verbosity by hand before the command is built, as kubectl's own main does.
+// kubectl sets the log verbosity before building the command, as kubectl's own main does.
 func kubectl() {
 	_, _ = logs.GlogSetter(kubectlcmd.GetLogVerbosity(os.Args))
 	if err := cli.RunNoErrOutput(kubectlcmd.NewDefaultKubectlCommand()); err != nil {

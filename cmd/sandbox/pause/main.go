@@ -1,7 +1,7 @@
 //go:build linux
 
-// Command pause is the process that holds a pod's namespaces: it waits to be ended, and reaps the
-// children that it inherits where containers share its process namespace.
+// Command pause holds a pod's namespaces open until it is terminated. If the containers share its PID namespace, it also reaps their
+// orphaned processes.
 package main
 
 import (
@@ -21,7 +21,6 @@ func main() {
 	}
 }
 
-// reap collects every child that has ended.
 func reap() {
 	for {
 		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// Kind is a product.
+// Kind is a DNS server implementation.
 type Kind string
 
-// The products. CoreDNS and NSD take no DNS UPDATE; Unbound is a resolver, or a secondary (auth-zone).
+// The supported servers. CoreDNS and NSD do not support DNS UPDATE. Unbound runs as a resolver or a secondary (auth-zone).
 const (
 	BIND     Kind = "bind"
 	Knot     Kind = "knot"
@@ -18,41 +18,40 @@ const (
 	CoreDNS  Kind = "coredns"
 )
 
-// Updatable are the products that take DNS UPDATE.
+// Updatable returns the servers that support DNS UPDATE.
 func Updatable() []Kind { return []Kind{BIND, Knot, PowerDNS} }
 
-// Secondaries are the products that follow a primary by transfers.
+// Secondaries returns the servers that can run as a secondary.
 func Secondaries() []Kind { return []Kind{BIND, Knot, NSD, CoreDNS} }
 
-// DefaultZone is the zone where a Config names none.
+// DefaultZone is used if Config.Zone is empty.
 const DefaultZone = "bank.test."
 
-// Config is what a primary serves and to whom. The zero Config is an unsigned zone DefaultZone with SOA and NS
-// alone, which holders of a new key of hmac-sha256 may change and transfer.
+// Config configures a primary. The zero value serves an unsigned DefaultZone with only SOA and NS records, and allows updates and
+// transfers with a new hmac-sha256 key.
 type Config struct {
 	Zone     string   // absolute
-	Serial   uint32   // of the SOA at first; 0: 1
-	Records  []string // lines of a zone file, names relative to the zone, such as "api 60 A 192.0.2.1"
-	ZoneText string   // the whole zone file, SOA and all; Serial and Records are ignored then
-	Reverse  []string // more zones, empty but for SOA and NS, such as "10.in-addr.arpa.", with the same rights
-	Key      TSIGKey  // zero: a new one, name "quorate."
-	// Algorithm is of the new key; empty: hmac-sha256.
+	Serial   uint32   // initial SOA serial; defaults to 1
+	Records  []string // zone file lines with relative names, such as "api 60 A 192.0.2.1"
+	ZoneText string   // a complete zone file; overrides Serial and Records
+	Reverse  []string // additional empty zones with the same permissions, such as "10.in-addr.arpa."
+	Key      TSIGKey  // defaults to a new key named "quorate."
+	// Algorithm applies to generated keys and defaults to hmac-sha256.
 	Algorithm  string
-	NoTransfer bool     // nobody may transfer
-	AnyReader  bool     // everybody may transfer, without a key; NOTIFY is not signed then either
-	Signed     bool     // DNSSEC, by the server: BIND dnssec-policy, Knot dnssec-signing, PowerDNS secure-zone
+	NoTransfer bool     // refuse all zone transfers
+	AnyReader  bool     // allow transfers without a key, and send unsigned NOTIFY messages
+	Signed     bool     // enable DNSSEC signing: BIND dnssec-policy, Knot dnssec-signing, PowerDNS secure-zone
 	IPv6       bool     // listen on ::1 instead of 127.0.0.1
-	Views      bool     // BIND: Key and Outside each see and change a zone of their own by the same name
-	Outside    TSIGKey  // the second view's; zero with Views: a new one, name "outside."
-	Extra      []string // lines of the product's own, in its server's section (for BIND: options), such as "minimal-any yes;"
-	Workers    int      // threads or processes that answer; 0: 1
-	NotifyTo   []string // addresses of secondaries, host:port
-	// Statements are, for the server's directory, what stands in its configuration in place of the keys, rights and zones that
-	// would be written (for PowerDNS: beside them); it may write files there. The zones must be Zone and Reverse all the same.
+	Views      bool     // BIND only: Key and Outside each select their own view of the zone
+	Outside    TSIGKey  // key of the second view; defaults to a new key named "outside."
+	Extra      []string // raw lines for the server section (BIND: options), such as "minimal-any yes;"
+	Workers    int      // number of threads or processes; defaults to 1
+	NotifyTo   []string // host:port of each secondary
+	// Statements returns configuration that replaces the generated keys, ACLs and zones (PowerDNS: is added to them). It may write files
+	// to the server's directory. It must define the zones in Zone and Reverse.
 	Statements func(dir string) string
 }
 
-// withDefaults fills what is not given.
 func (c Config) withDefaults() Config {
 	if c.Zone == "" {
 		c.Zone = DefaultZone
@@ -72,10 +71,10 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Zones are all zones of the primary; the first is Zone.
+// Zones returns Zone, followed by the reverse zones.
 func (c Config) Zones() []string { return append([]string{c.Zone}, c.Reverse...) }
 
-// ZoneFile is the text of a zone: a SOA with a MINIMUM of 5 s, an NS outside of the zone, and for Zone its Records.
+// ZoneFile returns a zone file with an SOA (MINIMUM 5 s), an out-of-zone NS and, for Zone, the Records.
 func (c Config) ZoneFile(zone string) string {
 	if zone == c.Zone && c.ZoneText != "" {
 		return c.ZoneText

@@ -2,7 +2,7 @@ package servers
 
 import "syscall"
 
-// ownGroup makes a process the first of a group, which ends with the tests even if they are killed.
+// ownGroup starts a process in its own group, and kills it if the test process dies.
 func ownGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

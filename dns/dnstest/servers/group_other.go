@@ -4,5 +4,5 @@ package servers
 
 import "syscall"
 
-// ownGroup makes a process the first of a group.
+// ownGroup starts a process in its own group.
 func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -6,35 +6,35 @@ import (
 	"fmt"
 )
 
-// TSIGKey is a key that two servers, or a server and its client, share (RFC 8945). Printed, it shows no secret.
+// TSIGKey is a shared key (RFC 8945). Printing it does not reveal the secret.
 type TSIGKey struct {
 	Name      string // absolute
 	Algorithm string // such as hmac-sha256
 	Secret    string // base64
 }
 
-// NewKey is a key with a random secret of 32 octets.
+// NewKey returns a key with a random 32-byte secret.
 func NewKey(name, algorithm string) TSIGKey {
 	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // it never fails
+	_, _ = rand.Read(secret) // never fails
 	return TSIGKey{Name: name, Algorithm: algorithm, Secret: base64.StdEncoding.EncodeToString(secret)}
 }
 
-// IsZero tells that there is no key.
+// IsZero reports whether the key is unset.
 func (k TSIGKey) IsZero() bool { return k.Name == "" }
 
-// String names the key.
+// String returns the key's name and algorithm.
 func (k TSIGKey) String() string { return k.Name + " (" + k.Algorithm + ")" }
 
-// GoString names the key.
+// GoString is like String.
 func (k TSIGKey) GoString() string { return k.String() }
 
-// BIND is the key as a statement of named.conf, which nsupdate, dig and kdig read too.
+// BIND formats the key as a named.conf statement, which nsupdate, dig and kdig also accept.
 func (k TSIGKey) BIND() string {
 	return fmt.Sprintf("key \"%s\" {\n\talgorithm %s;\n\tsecret \"%s\";\n};\n", k.Name, k.Algorithm, k.Secret)
 }
 
-// Knot is the key as keymgr -t prints it.
+// Knot formats the key like keymgr -t.
 func (k TSIGKey) Knot() string {
 	return fmt.Sprintf("# %s:%s:%s\nkey:\n  - id: %s\n    algorithm: %s\n    secret: %s\n", k.Algorithm, k.Name, k.Secret, k.Name,
 		k.Algorithm, k.Secret)

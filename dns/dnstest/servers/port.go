@@ -7,8 +7,8 @@ import (
 	"net/netip"
 )
 
-// freeAddress is a port of the host that is free for UDP and TCP. It is below those that systems give to
-// clients (32768 and up), so that no connection takes it before the server does.
+// freeAddress returns a port that is free for UDP and TCP. It is below the ephemeral range (32768 and up), so no client connection takes
+// it before the server starts.
 func freeAddress(host string) (netip.AddrPort, error) {
 	for range 100 {
 		a := netip.AddrPortFrom(netip.MustParseAddr(host), uint16(10000+rand.IntN(22000)))

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// powerSchema is where Debian's pdns-backend-sqlite3 has the tables.
+// powerSchema is installed by Debian's pdns-backend-sqlite3.
 const powerSchema = "/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql"
 
-// fillPowerDNS makes the database: tables, zones, keys, and what the keys' holders may do.
+// fillPowerDNS creates the tables, zones, keys and permissions.
 func (s settings) fillPowerDNS(ctx context.Context) error {
 	if err := s.sql(ctx, ".read "+powerSchema+"\n"); err != nil {
 		return err
@@ -35,10 +35,10 @@ func (s settings) fillPowerDNS(ctx context.Context) error {
 	return s.sql(ctx, grants)
 }
 
-// keyName is as PowerDNS keeps names: without the final dot.
+// keyName returns the key name without its trailing dot.
 func (s settings) keyName() string { return strings.TrimSuffix(s.Key.Name, ".") }
 
-// grants are a zone's metadata, in SQL: pdnsutil starts anew for each, and takes the secret of a key as an argument, for all to see.
+// grants replaces pdnsutil, which needs one process per setting and exposes a key's secret on its command line.
 func (s settings) grants(zone string) string {
 	metadata := [][2]string{{"TSIG-ALLOW-DNSUPDATE", s.keyName()}}
 	if !s.NoTransfer {

@@ -11,7 +11,6 @@ import (
 	"time"
 )
 
-// How long a server may take to answer once started, and to end once asked to.
 const (
 	startTimeout = 20 * time.Second
 	stopTimeout  = 10 * time.Second
@@ -19,7 +18,7 @@ const (
 
 func (s *Server) logPath() string { return filepath.Join(s.Dir, "server.log") }
 
-// begin starts the server; it does not answer yet.
+// begin does not wait for the server to be ready.
 func (s *Server) begin() error {
 	if s.cmd != nil {
 		return fmt.Errorf("%s runs already", s.Kind)
@@ -28,7 +27,7 @@ func (s *Server) begin() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Close() }() // the server has its own
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	cmd := exec.Command(s.argv[0], s.argv[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = s.Dir, log, log, ownGroup()
 	if err := cmd.Start(); err != nil {
@@ -37,13 +36,13 @@ func (s *Server) begin() error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = cmd.Wait() // how it ended shows in its log
+		_ = cmd.Wait() // the log shows why it exited
 	}()
 	s.cmd, s.done = cmd, done
 	return nil
 }
 
-// signal sends one to the server, or to all processes that it started too.
+// signal signals the server or its whole process group.
 func (s *Server) signal(sig syscall.Signal, all bool) error {
 	if s.cmd == nil {
 		return fmt.Errorf("%s does not run", s.Kind)
@@ -58,13 +57,13 @@ func (s *Server) signal(sig syscall.Signal, all bool) error {
 	return nil
 }
 
-// Stop asks the server to end (SIGTERM) and waits until it has.
+// Stop sends SIGTERM and waits for the server to exit.
 func (s *Server) Stop() error { return s.end(false) }
 
-// Kill9 kills the server as a crash would.
+// Kill9 sends SIGKILL to simulate a crash.
 func (s *Server) Kill9() error { return s.end(true) }
 
-// end asks the server to end, or kills it and all that it started, and waits until it is gone.
+// end sends SIGTERM to the server, or SIGKILL to its process group, and waits for it to exit.
 func (s *Server) end(kill bool) error {
 	asked := syscall.SIGTERM
 	if kill {
@@ -81,12 +80,12 @@ func (s *Server) end(kill bool) error {
 		s.cmd = nil
 		return fmt.Errorf("%s did not end within %v of %v, and was killed", s.Kind, stopTimeout, asked)
 	}
-	_ = s.signal(syscall.SIGKILL, true) // children that outlived it
+	_ = s.signal(syscall.SIGKILL, true) // kill remaining children
 	s.cmd = nil
 	return nil
 }
 
-// Log is the end of what the server wrote, at most n lines, without the secrets of keys.
+// Log returns the last n lines of the server's log, with key secrets redacted.
 func (s *Server) Log(n int) string {
 	text, err := os.ReadFile(s.logPath())
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// ready waits until the server answers for its zones: with its SOA, signed where it is to be; a resolver with anything.
+// ready waits until the server returns the SOA of each zone, signed if configured. For a resolver, any response is enough.
 func (s *Server) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -21,8 +21,7 @@ func (s *Server) ready(ctx context.Context) error {
 	return nil
 }
 
-// await asks for a condition every 10 ms until it is met, the server ends, or the context does; then it gives
-// the condition's last error.
+// await checks a condition every 10 ms. If the server exits or the context is done first, it returns the condition's last error.
 func (s *Server) await(ctx context.Context, condition func() error) error {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -41,7 +40,6 @@ func (s *Server) await(ctx context.Context, condition func() error) error {
 	}
 }
 
-// answers is nil once the server's own answer for the zone's SOA is right.
 func (s *Server) answers(ctx context.Context, zone string) error {
 	reply, err := s.ask(ctx, zone, mdns.TypeSOA)
 	if err != nil || s.settings.Resolver || s.settings.noWait {
@@ -56,7 +54,7 @@ func (s *Server) answers(ctx context.Context, zone string) error {
 	return nil
 }
 
-// ask sends one query over UDP, signed where views are told apart by it.
+// ask sends one UDP query, signed if the key selects a view.
 func (s *Server) ask(ctx context.Context, name string, kind uint16) (*mdns.Msg, error) {
 	query := new(mdns.Msg)
 	query.SetQuestion(name, kind)
@@ -71,7 +69,7 @@ func (s *Server) ask(ctx context.Context, name string, kind uint16) (*mdns.Msg, 
 	return reply, err
 }
 
-// Serial is the serial of the SOA that the server answers with.
+// Serial queries the zone's SOA serial.
 func (s *Server) Serial(ctx context.Context) (uint32, error) {
 	reply, err := s.ask(ctx, s.Config.Zone, mdns.TypeSOA)
 	if err != nil {

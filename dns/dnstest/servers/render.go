@@ -14,12 +14,12 @@ import (
 //go:embed configs
 var configs embed.FS
 
-// settings is what a configuration file is made of.
+// settings is the input of the templates in configs/, which refer to its exported fields and methods by name.
 type settings struct {
 	Config
-	netip.AddrPort // where it listens
+	netip.AddrPort // listen address
 	Dir            string
-	File           string // of the zone
+	File           string // zone file
 	NotifyTo       []netip.AddrPort
 
 	Secondary bool
@@ -28,15 +28,15 @@ type settings struct {
 	Cache     bool
 	OverUDP   bool
 	noWait    bool
-	From      netip.AddrPort // of the primary that a secondary or resolver asks
+	From      netip.AddrPort // upstream server of a secondary or resolver
 }
 
-// Keys are all keys that the server must know.
+// Keys returns the TSIG keys that the server needs.
 func (s settings) Keys() []TSIGKey {
 	return slices.DeleteFunc([]TSIGKey{s.Key, s.Outside}, TSIGKey.IsZero)
 }
 
-// Own is the text of Config.Statements.
+// Own returns the text of Config.Statements.
 func (s settings) Own() string {
 	if s.Statements == nil {
 		return ""
@@ -44,7 +44,7 @@ func (s settings) Own() string {
 	return s.Statements(s.Dir)
 }
 
-// KeyOr is the name of the key, or what is written where there is none.
+// KeyOr returns the key's name, or none if there is no key.
 func (s settings) KeyOr(none string) string {
 	if s.Key.IsZero() {
 		return none
@@ -52,7 +52,7 @@ func (s settings) KeyOr(none string) string {
 	return s.Key.Name
 }
 
-// All is one settings for each zone; a resolver holds none.
+// All returns one copy per zone, or nil for a resolver.
 func (s settings) All() []settings {
 	if s.Resolver {
 		return nil
@@ -69,15 +69,14 @@ func (s settings) All() []settings {
 	return all
 }
 
-// PerView is one settings for each view.
+// PerView returns one copy per view.
 func (s settings) PerView() []settings {
 	outside := s
 	outside.Key = s.Outside
 	return []settings{s, outside}
 }
 
-// write renders the configuration, and for a primary its zone files, into the directory; readable by the
-// owner alone, since keys are in it.
+// write writes the configuration and a primary's zone files with mode 0600, because they include keys.
 func (s settings) write(kind Kind) error {
 	all, err := template.ParseFS(configs, "configs/"+string(kind)+".conf")
 	if err != nil {
@@ -111,7 +110,7 @@ func (s settings) write(kind Kind) error {
 	return nil
 }
 
-// configName is what the configuration file is called; pdns_server takes no other name.
+// configName is fixed for PowerDNS: pdns_server accepts no other name.
 func configName(kind Kind) string {
 	if kind == PowerDNS {
 		return "pdns.conf"

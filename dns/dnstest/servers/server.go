@@ -12,24 +12,23 @@ import (
 	"syscall"
 )
 
-// Server is a name server of its own process. Its methods are for one goroutine at a time.
+// Server is a DNS server process. It is not safe for concurrent use.
 type Server struct {
 	Kind    Kind
 	Address string // host:port, UDP and TCP
 	Dir     string
-	KeyFile string // the key as BIND and its tools read it; KnotKeyFile: as keymgr prints it
-	Config  Config // as it was started with, defaults and keys filled in
+	KeyFile string // the key in BIND format; KnotKeyFile has it in keymgr format
+	Config  Config // with defaults and keys filled in
 
 	KnotKeyFile string
 
 	settings settings
 	argv     []string
-	cmd      *exec.Cmd     // nil: not running
-	done     chan struct{} // closed once cmd has ended
+	cmd      *exec.Cmd     // nil if not running
+	done     chan struct{} // closed when cmd exits
 }
 
-// Launch starts a primary in a directory of the caller's, and waits until it answers for its zones. It stops with
-// Stop or Kill9. Tests use Start.
+// Launch starts a primary in dir and waits until it serves its zones. Stop it with Stop or Kill9. Tests use Start instead.
 func Launch(ctx context.Context, dir string, kind Kind, cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := settings{Config: cfg}
@@ -74,7 +73,7 @@ func launch(ctx context.Context, dir string, kind Kind, s settings) (*Server, er
 	return server, server.Start(ctx)
 }
 
-// commandLine starts a product in the foreground.
+// commandLine returns the command that runs a server in the foreground.
 func commandLine(kind Kind, dir string, workers int) ([]string, error) {
 	config, n := filepath.Join(dir, configName(kind)), strconv.Itoa(workers)
 	argv, ok := map[Kind][]string{
@@ -90,7 +89,7 @@ func commandLine(kind Kind, dir string, workers int) ([]string, error) {
 	}
 	path, err := exec.LookPath(argv[0])
 	if err != nil && kind != CoreDNS {
-		path, err = exec.LookPath("/usr/sbin/" + argv[0]) // where Debian has it, and some users' PATH does not
+		path, err = exec.LookPath("/usr/sbin/" + argv[0]) // Debian's location, which is not in every user's PATH
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is not installed (.ci/packages names; %s for CoreDNS): %w", kind, CoreDNSVariable, err)
@@ -99,8 +98,8 @@ func commandLine(kind Kind, dir string, workers int) ([]string, error) {
 	return argv, nil
 }
 
-// Start starts a stopped server again, on its port and in its directory, and waits until it answers. One that does
-// not is killed.
+// Start restarts a stopped server with the same port and directory, and waits until it is ready. It kills a server that does not become
+// ready.
 func (s *Server) Start(ctx context.Context) error {
 	if err := s.begin(); err != nil {
 		return err
@@ -111,10 +110,10 @@ func (s *Server) Start(ctx context.Context) error {
 	return nil
 }
 
-// Running tells whether the server was started and neither stopped nor killed since.
+// Running reports whether the server was started and has not been stopped or killed.
 func (s *Server) Running() bool { return s.cmd != nil }
 
-// Reload has the server read its files anew (SIGHUP). PowerDNS, which reads its database at each query, has no such thing.
+// Reload sends SIGHUP to reload the server's files. It fails for PowerDNS and CoreDNS.
 func (s *Server) Reload() error {
 	if s.Kind == PowerDNS || s.Kind == CoreDNS {
 		return fmt.Errorf("%s does not reload on SIGHUP", s.Kind)

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 )
 
-// tool runs a command line tool against a server and gives what it printed.
 func tool(t *testing.T, address, input, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -77,7 +76,6 @@ func updates(t *testing.T, p *servers.Primary) {
 	}
 }
 
-// What was updated outlives the server's end, in order or not.
 func TestPrimaryComesBackWithItsZone(t *testing.T) {
 	servers.Each(t, servers.Config{}, func(t *testing.T, p *servers.Primary) {
 		if out, err := tool(t, p.Address, addAPI, "nsupdate", "-k", p.KeyFile); err != nil {
@@ -163,7 +161,7 @@ func follows(t *testing.T, kind servers.Kind) {
 	if out, err := tool(t, primary.Address, addAPI, "nsupdate", "-k", primary.KeyFile); err != nil {
 		t.Fatalf("nsupdate: %v: %s", err, out)
 	}
-	deadline := time.Now().Add(25 * time.Second) // NOTIFY tells at once; the SOA's refresh is 15 s
+	deadline := time.Now().Add(25 * time.Second) // NOTIFY is immediate; the SOA refresh interval is 15 s
 	for dig(t, secondary.Address, "+short", "api.bank.test") != "192.0.2.1" {
 		if time.Now().After(deadline) {
 			t.Fatal("the secondary does not have the change")

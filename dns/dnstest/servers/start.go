@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// The variables that let these tests run.
+// The environment variables that enable these tests.
 const (
-	Variable        = "QUORATE_NAMESERVERS" // 1: name servers are installed
+	Variable        = "QUORATE_NAMESERVERS" // 1 if the DNS servers are installed
 	CoreDNSVariable = "QUORATE_COREDNS"     // path of the binary
 )
 
-// Needed skips the test where name servers are not to be run.
+// Needed skips the test unless real DNS servers are enabled.
 func Needed(t testing.TB) {
 	t.Helper()
 	if os.Getenv(Variable) != "1" {
@@ -22,20 +22,20 @@ func Needed(t testing.TB) {
 	}
 }
 
-// Primary is a server of a test: it ends with the test, and shows its log where the test failed.
+// Primary is a server that stops when its test ends, and prints its log if the test failed.
 type Primary struct {
 	*Server
 	Zone string
 	Key  TSIGKey
 }
 
-// Start runs a primary for a test, and waits until it answers.
+// Start runs a primary for a test and waits until it is ready.
 func Start(t testing.TB, kind Kind, cfg Config) *Primary {
 	t.Helper()
 	return start(t, func(ctx context.Context, dir string) (*Server, error) { return Launch(ctx, dir, kind, cfg) })
 }
 
-// Each runs a test for a primary of each kind, in parallel; with no kinds: of each that takes DNS UPDATE.
+// Each runs a test in parallel against a primary of each kind, by default those that support DNS UPDATE.
 func Each(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Kind) {
 	t.Helper()
 	Needed(t)
@@ -53,7 +53,7 @@ func Each(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Ki
 func start(t testing.TB, launch func(context.Context, string) (*Server, error)) *Primary {
 	t.Helper()
 	Needed(t)
-	// Not t.TempDir, whose path may be too long for the sockets that servers make in it (108 bytes).
+	// The path of t.TempDir can be too long for the servers' Unix sockets (108 bytes).
 	dir, err := os.MkdirTemp("", "names-") //nolint:usetesting // see above
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +68,6 @@ func start(t testing.TB, launch func(context.Context, string) (*Server, error)) 
 	return p
 }
 
-// end ends the server with its test.
 func (p *Primary) end(t testing.TB) {
 	if p.Running() {
 		if err := p.Server.Kill9(); err != nil {
@@ -80,22 +79,22 @@ func (p *Primary) end(t testing.TB) {
 	}
 }
 
-// Stop asks the server to end and waits until it has.
+// Stop sends SIGTERM and waits for the server to exit.
 func (p *Primary) Stop(t testing.TB) { check(t, p.Server.Stop()) }
 
-// Kill9 kills the server as a crash would.
+// Kill9 sends SIGKILL to simulate a crash.
 func (p *Primary) Kill9(t testing.TB) { check(t, p.Server.Kill9()) }
 
-// Start starts the server again and waits until it answers.
+// Start restarts a stopped server and waits until it is ready.
 func (p *Primary) Start(t testing.TB) { check(t, p.Server.Start(t.Context())) }
 
-// Restart is Stop and Start.
+// Restart calls Stop and Start.
 func (p *Primary) Restart(t testing.TB) {
 	p.Stop(t)
 	p.Start(t)
 }
 
-// Reload has the server read its files anew.
+// Reload makes the server reload its files.
 func (p *Primary) Reload(t testing.TB) { check(t, p.Server.Reload()) }
 
 func check(t testing.TB, err error) {
@@ -105,19 +104,19 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// Following is how a secondary or a resolver asks a primary.
+// Following configures a secondary or a resolver.
 type Following struct {
-	Key     TSIGKey  // zero: it asks without one
-	Address string   // where it listens, host:port, for a primary that must know it first (FreeAddress); empty: anywhere
+	Key     TSIGKey  // optional
+	Address string   // listen host:port, if the primary must know it in advance (see FreeAddress); optional
 	IPv6    bool     // listen on ::1
-	Forward bool     // Unbound as resolver: forward-zone instead of stub-zone
-	Cache   bool     // a resolver keeps answers for their TTL; otherwise for as little as it can
-	OverUDP bool     // NSD as secondary: ask for what changed over UDP first
-	NoWait  bool     // do not wait until it answers for the zone: the primary may be away
-	Extra   []string // lines of the product's own, in its server's section (for BIND: options), such as "min-refresh-time 1;"
+	Forward bool     // Unbound resolver: use forward-zone instead of stub-zone
+	Cache   bool     // resolver: cache answers for their TTL instead of as briefly as possible
+	OverUDP bool     // NSD secondary: try IXFR over UDP first
+	NoWait  bool     // do not wait until it serves the zone, because the primary may be down
+	Extra   []string // raw lines for the server section (BIND: options), such as "min-refresh-time 1;"
 }
 
-// FreeAddress is an address of 127.0.0.1 that was free just now, for UDP and TCP.
+// FreeAddress returns an address on 127.0.0.1 that is currently free for UDP and TCP.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	a, err := freeAddress("127.0.0.1")
@@ -125,13 +124,13 @@ func FreeAddress(t testing.TB) string {
 	return a.String()
 }
 
-// Secondary runs a secondary of a zone that the primary at an address lets it transfer, and waits until it answers for it.
+// Secondary runs a secondary that transfers the zone from primary, and waits until it serves the zone.
 func Secondary(t testing.TB, kind Kind, primary, zone string, f Following) *Primary {
 	t.Helper()
 	return follow(t, kind, primary, zone, f, settings{Secondary: true})
 }
 
-// Resolver runs Unbound or CoreDNS as a resolver, which asks the server at an address for names of the zone.
+// Resolver runs Unbound or CoreDNS as a resolver that sends the zone's queries to authority.
 func Resolver(t testing.TB, kind Kind, authority, zone string, f Following) *Primary {
 	t.Helper()
 	if kind != Unbound && kind != CoreDNS {

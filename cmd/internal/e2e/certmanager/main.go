@@ -1,5 +1,5 @@
-// Command certmanager is the part of cert-manager that issues certificates by a certificate authority in a Secret, with
-// its own controllers: what end-to-end tests need of it. Its own command is in a module that points at local paths.
+// Command certmanager runs the cert-manager controllers that the end-to-end tests need to issue certificates from a CA in a Secret. The
+// upstream command cannot be imported, because its module has replace directives with local paths.
 package main
 
 import (
@@ -40,7 +40,7 @@ func main() {
 	}
 }
 
-// run keeps all controllers that are imported going until ctx ends.
+// run runs all imported controllers until ctx is cancelled.
 func run(ctx context.Context, kubeconfig string) error {
 	factory, err := controller.NewContextFactory(ctx, controller.ContextOptions{
 		Kubeconfig: kubeconfig, KubernetesAPIQPS: 100, KubernetesAPIBurst: 200,

@@ -15,10 +15,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// TestByHand brings the rendered overlays up with kubectl alone; quorate then finds its deployment, and
-// has nothing to change but who owns what, the hold, the list of members and its own records.
-// Here the clusters' own DNS
-// finds the name server, by a stub-domain.
+// The rendered overlays are installed with kubectl alone. quorate then only has to change field ownership, the partition, the member list
+// and its own state. The clusters' DNS services reach the DNS server through a stub domain.
 func TestByHand(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, "byhand", 12)
@@ -41,8 +39,7 @@ func TestByHand(t *testing.T) {
 	d.followsANewAddress()
 }
 
-// stubDomain makes the cluster's DNS ask the name server for the zone, as its administrator would, until
-// the test ends.
+// stubDomain makes the cluster's CoreDNS forward the DNS zone to quorate's DNS server, as an administrator would.
 func (d *deployment) stubDomain(c clusterSettings) {
 	d.t.Helper()
 	maps := d.fleet.clients[c.Name].CoreV1().ConfigMaps(metav1.NamespaceSystem)
@@ -67,7 +64,7 @@ func (d *deployment) stubDomain(c clusterSettings) {
 	change(fmt.Sprintf("%s.db.example.com:53 {\n    errors\n    forward . %s\n}\n%s", d.settings.Name, c.DNSServer, former))
 }
 
-// bookkeepingAlone: what a plan after `kubectl apply -k` may hold, and that running it restarts nothing.
+// bookkeepingAlone checks that the plan after `kubectl apply -k` has only bookkeeping steps, and that applying it restarts no pod.
 func (d *deployment) bookkeepingAlone() {
 	d.t.Helper()
 	uids := d.uids()
@@ -94,7 +91,6 @@ func (d *deployment) bookkeepingAlone() {
 	d.expectEmpty()
 }
 
-// unready names the replicas whose pods are not ready.
 func (d *deployment) unready() string {
 	d.t.Helper()
 	var names []string
@@ -109,7 +105,6 @@ func (d *deployment) unready() string {
 	return strings.Join(names, ", ")
 }
 
-// followsANewAddress: a member that comes back at another address is found by its name.
 func (d *deployment) followsANewAddress() {
 	d.t.Helper()
 	former := d.address("us1")

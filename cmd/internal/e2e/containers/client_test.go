@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// client is one in a place of its own that writes and reads all the time, by names alone, which an
-// name server beside it answers.
+// client writes to and reads from etcd continuously. It connects only by DNS name.
 type client struct {
 	*deployment
-	dir     string // its certificates and its log
+	dir     string // holds its certificates and log
 	starts  int
 	process *subprocess.Process
 }
 
-// phase is what the client saw from one mark to the next.
+// phase is what the client observed between two calls of beginPhase.
 type phase struct {
 	Name         string        `json:"name"`
 	Acknowledged int           `json:"acknowledged"`
@@ -32,7 +31,7 @@ type phase struct {
 	Checked      bool          `json:"checked"`
 }
 
-// client starts both; the name server reads the clusters as any operator would.
+// client starts a client and its own DNS server, both outside the clusters.
 func (d *deployment) client() *client {
 	d.t.Helper()
 	nameServer := d.fleet.at(d.t, "client", append([]string{tools.quorate}, d.arguments("dns", "serve", "--listen", "127.0.0.1:53")...)...)
@@ -42,7 +41,7 @@ func (d *deployment) client() *client {
 	d.t.Cleanup(func() {
 		for _, p := range []*subprocess.Process{c.process, nameServer} {
 			if !p.Ended() {
-				_ = p.Signal(syscall.SIGTERM) // it may end meanwhile
+				_ = p.Signal(syscall.SIGTERM) // it may have exited in the meantime
 				p.Wait()
 			}
 		}
@@ -50,7 +49,7 @@ func (d *deployment) client() *client {
 	return c
 }
 
-// connects starts the client, with a certificate of now.
+// connects starts the client, with a newly issued certificate if TLS is enabled.
 func (c *client) connects() {
 	c.t.Helper()
 	c.starts++
@@ -74,7 +73,6 @@ func (c *client) connects() {
 
 func (c *client) log() string { return filepath.Join(c.dir, "client.jsonl") }
 
-// begins marks a phase.
 func (c *client) begins(name string) {
 	c.t.Helper()
 	if _, err := c.fleet.run("witness", "mark", c.log(), name); err != nil {
@@ -82,7 +80,7 @@ func (c *client) begins(name string) {
 	}
 }
 
-// writes waits until it has acknowledged that many more writes.
+// writes waits until etcd has acknowledged n more writes.
 func (c *client) writes(more int) {
 	c.t.Helper()
 	count := func() int {
@@ -107,7 +105,7 @@ func (c *client) writes(more int) {
 	})
 }
 
-// ends the client and tells what it saw, phase by phase, all of it last.
+// leaves returns the result of each phase, followed by the total.
 func (c *client) leaves() []phase {
 	c.t.Helper()
 	if err := c.process.Signal(syscall.SIGTERM); err != nil {
@@ -119,7 +117,7 @@ func (c *client) leaves() []phase {
 	return c.saw()
 }
 
-// saw reads the log of a client that has ended.
+// saw evaluates the log of a client that has exited.
 func (c *client) saw() []phase {
 	c.t.Helper()
 	table := subprocess.Run(c.t, c.fleet.command("witness", "judge", c.log()))

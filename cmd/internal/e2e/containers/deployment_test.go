@@ -23,43 +23,43 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// deployment is one etcd over the fleet, in a namespace of its own.
+// deployment is an etcd cluster in its own namespace of the sandbox.
 type deployment struct {
 	t        *testing.T
 	fleet    *fleet
 	dir      string
-	state    string // of the machine on which quorate runs
-	topology string // the name of the file in dir; empty: topology.yaml
+	state    string // quorate's XDG_STATE_HOME
+	topology string // a file name in dir; empty: topology.yaml
 	settings settings
 }
 
-// settings are what differs between tests, and what they change on the way.
+// settings holds the values for topologyTemplate.
 type settings struct {
 	Name, Version string
-	PodDNS        string // how pods get to the name server
-	CPU           string // changing it changes the pods' template
-	Class         string // of the volumes
-	DataQuota     string // empty: none is written
-	PodSecurity   string // empty: pods run as the user of their image
-	Secure        bool   // quorate issues certificates, and everybody uses them
-	Optional      bool   // members have certificates, and nobody needs one
+	PodDNS        string // how pods reach the DNS server
+	CPU           string // changed to trigger a rolling update
+	Class         string // StorageClass
+	DataQuota     string // empty: omitted
+	PodSecurity   string // empty: pods run as the image's user
+	Secure        bool   // quorate issues certificates, and all connections use them
+	Optional      bool   // members have certificates but do not require them
 	Soak, Canary  string
-	Guarded       bool   // only clients and monitoring that carry its labels may connect
-	Families      string // the ipFamilyPolicy of its Service, which publishes the addresses; empty: none is written
+	Guarded       bool   // a NetworkPolicy admits only labelled clients and monitoring
+	Families      string // ipFamilyPolicy of the headless Service; empty: omitted
 	Crowded       bool   // several members may share a node
-	Static        bool   // the list of members is in the pods' arguments
-	Survives      string // the failure that is promised
-	ServiceByte   byte   // last byte of the name server's address in every cluster
+	Static        bool   // the member list is in the pods' arguments
+	Survives      string // survive.failure
+	ServiceByte   byte   // last byte of the DNS server's Service IP in every cluster
 	Clusters      []clusterSettings
 }
 
-// clusterSettings are a cluster's; the IPv6 ones are empty where a deployment uses IPv4 alone.
+// clusterSettings describes one cluster. The IPv6 fields are empty for an IPv4-only deployment.
 type clusterSettings struct {
 	Name, Region, DNSServer, PodCIDR, DNSServer6, PodCIDR6 string
 	Replicas                                               int
 }
 
-// A pod ends and is looked at within a second: nothing is gained by waiting.
+// The patches shorten the preStop sleep and the probe periods to one second.
 const topologyText = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: {{.Name}}}
@@ -112,8 +112,8 @@ spec:
 {{- end}}
 `
 
-// newDeployment writes a topology; every deployment of the fleet has its own last byte for the
-// addresses of its name server, below 16: the others of a /24 may be any Service's (KEP-3070).
+// newDeployment writes a topology. serviceByte must be unique among the deployments and below 16, because the other addresses of a /24
+// are allocated dynamically (KEP-3070).
 func newDeployment(t *testing.T, name string, serviceByte byte) *deployment {
 	t.Helper()
 	f := theFleet(t)
@@ -133,9 +133,9 @@ func newDeployment(t *testing.T, name string, serviceByte byte) *deployment {
 	return d
 }
 
-// ends takes the deployment out of the clusters, so that the one node of each has room for the next.
+// ends waits until the pods are gone, so that each cluster's only node has capacity for the next test.
 func (d *deployment) ends() {
-	ctx, cancel := context.WithTimeout(context.Background(), patience) // that of the test has ended
+	ctx, cancel := context.WithTimeout(context.Background(), patience) // the test's context is already cancelled
 	defer cancel()
 	for _, cluster := range clusterNames {
 		_ = d.fleet.clients[cluster].CoreV1().Namespaces().Delete(ctx, d.settings.Name, metav1.DeleteOptions{}) // not every test installs
@@ -151,7 +151,7 @@ func (d *deployment) ends() {
 	}
 }
 
-// write changes the topology file.
+// write applies change to the settings and rewrites the topology file.
 func (d *deployment) write(change func(*settings)) {
 	d.t.Helper()
 	change(&d.settings)
@@ -166,7 +166,6 @@ func (d *deployment) write(change func(*settings)) {
 
 func (d *deployment) file() string { return filepath.Join(d.dir, cmp.Or(d.topology, "topology.yaml")) }
 
-// name is a replica's stable name.
 func (d *deployment) name(cluster string) string {
 	return fmt.Sprintf("%s-0.%s.%s.db.example.com", d.settings.Name, cluster, d.settings.Name)
 }
@@ -178,10 +177,9 @@ func (d *deployment) scheme() string {
 	return "http"
 }
 
-// pod is the replica's pod, the only one of its cluster.
 func (d *deployment) pod() string { return d.settings.Name + "-0" }
 
-// arguments completes an invocation of quorate.
+// arguments appends the topology and kubeconfig flags.
 func (d *deployment) arguments(args ...string) []string {
 	return append(args, "-f", d.file(), "--kubeconfig", d.fleet.kubeconfig)
 }
@@ -192,7 +190,7 @@ func (d *deployment) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// expect runs quorate and fails the test on another exit code.
+// expect runs quorate and fails the test unless it exits with code.
 func (d *deployment) expect(code int, args ...string) subprocess.Result {
 	d.t.Helper()
 	r := subprocess.Run(d.t, d.command(args...))
@@ -202,13 +200,11 @@ func (d *deployment) expect(code int, args ...string) subprocess.Result {
 	return r
 }
 
-// apply runs a whole plan to its end.
 func (d *deployment) apply() { d.t.Helper(); d.expect(0, "apply", "--auto-approve") }
 
-// expectEmpty fails unless nothing is left to do.
 func (d *deployment) expectEmpty() {
 	d.t.Helper()
-	d.expect(0, "plan", "--detailed-exitcode") // 2: there is something
+	d.expect(0, "plan", "--detailed-exitcode") // exits 2 if there are changes
 }
 
 func (d *deployment) plan() *planner.Plan {
@@ -220,7 +216,7 @@ func (d *deployment) plan() *planner.Plan {
 	return plan
 }
 
-// etcdctl runs a command in the member of a cluster, by way of its API server.
+// etcdctl runs etcdctl in a cluster's first pod with `kubectl exec`.
 func (d *deployment) etcdctl(cluster string, args ...string) subprocess.Result {
 	d.t.Helper()
 	exec := []string{"exec", "-n", d.settings.Name, d.pod(), "--", "/usr/local/bin/etcdctl", "--command-timeout", "3s"}
@@ -232,7 +228,7 @@ func (d *deployment) etcdctl(cluster string, args ...string) subprocess.Result {
 	return d.fleet.kubectl(d.t, cluster, append(exec, args...)...)
 }
 
-// unhealthy tells what keeps the members from being whole, asked in one of them; empty: nothing.
+// unhealthy queries endpoint health from the given cluster. It returns "" if the first member of every cluster is healthy.
 func (d *deployment) unhealthy(cluster string) string {
 	r := d.etcdctl(cluster, "endpoint", "health", "--cluster", "--write-out", "json")
 	type member struct {
@@ -240,7 +236,7 @@ func (d *deployment) unhealthy(cluster string) string {
 		Health   bool
 	}
 	var members []member
-	_ = json.Unmarshal([]byte(r.Stdout), &members) // what cannot be read has no members
+	_ = json.Unmarshal([]byte(r.Stdout), &members) // invalid output yields no members
 	for _, name := range clusterNames {
 		if !slices.Contains(members, member{d.scheme() + "://" + d.name(name) + ":2379", true}) {
 			return name + " is not healthy: " + r.Stdout + r.Stderr
@@ -249,7 +245,7 @@ func (d *deployment) unhealthy(cluster string) string {
 	return ""
 }
 
-// leader is the cluster whose member leads, empty while there is none.
+// leader returns the cluster whose first member is the leader, or "".
 func (d *deployment) leader() string {
 	for _, cluster := range clusterNames {
 		r := d.etcdctl(cluster, "endpoint", "status", "--write-out", "json")
@@ -269,11 +265,10 @@ func (d *deployment) leader() string {
 	return ""
 }
 
-// patience bounds a wait on a condition. It ends a test that would hang, and measures nothing: a busy machine may need
-// ten times as long as an idle one.
+// patience only keeps a test from hanging. It is generous because a busy machine can be ten times slower than an idle one.
 const patience = 3 * time.Minute
 
-// eventually waits until wrong says nothing any more.
+// eventually polls check until it returns "", and fails the test after waitTimeout.
 func eventually(t *testing.T, what string, wrong func() string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -286,12 +281,12 @@ func eventually(t *testing.T, what string, wrong func() string) {
 		select {
 		case <-ctx.Done():
 			t.Fatalf("waited %s until %s: %s", patience, what, problem)
-		case <-time.After(time.Second): // to ask in a container costs half a second of processor time
+		case <-time.After(time.Second): // an exec in a container costs half a second of CPU time
 		}
 	}
 }
 
-// journals are the entries of all runs, oldest first.
+// journals returns the entries of all runs, oldest first.
 func (d *deployment) journals() []journal.Entry {
 	d.t.Helper()
 	files, err := filepath.Glob(filepath.Join(d.state, "quorate", d.settings.Name, "*.jsonl"))
@@ -313,7 +308,7 @@ func (d *deployment) journals() []journal.Entry {
 	return all
 }
 
-// uids of all replicas' pods and their containers, in one text.
+// uids returns a string that changes when the first replica of any cluster restarts.
 func (d *deployment) uids() string {
 	d.t.Helper()
 	var all []string

@@ -1,4 +1,5 @@
-// Package containers tests quorate with a real database in real containers: etcd over three regions of
-// the sandbox's containers runtime, and a client that writes all the time. It needs Linux, root,
-// QUORATE_SANDBOX and QUORATE_CONTAINERS; `make test` gives it both where it can.
+// Package containers tests quorate with real etcd in three regions of the sandbox's container runtime, under a client that writes
+// continuously. Start with TestLifecycle in lifecycle_test.go.
+//
+// The tests need Linux, root, QUORATE_SANDBOX, QUORATE_KUBECTL and QUORATE_CONTAINERS. `make test` sets the variables where possible.
 package containers

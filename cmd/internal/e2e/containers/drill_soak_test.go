@@ -4,9 +4,8 @@ package containers
 
 import "testing"
 
-// TestDrill: a secure etcd loses a region for a while, then the process of a member; then policies that a real agent
-// enforces keep the others, name servers and the Kubernetes API from a region, and one is emptied in good order. It
-// goes on answering in the regions that stay, and a client that writes all the time loses nothing.
+// Drills run against an etcd with TLS: a region loss, a replica loss, a network partition, a DNS and an API outage that a real
+// NetworkPolicy agent enforces, and an evacuation. The other regions stay available, and the client loses no write.
 func TestDrill(t *testing.T) {
 	d := newDeployment(t, "drilled", 6)
 	d.write(func(s *settings) { s.Secure = true })

@@ -18,14 +18,14 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// clusterNames are the clusters of the fleet in rollout order, one a region.
+// clusterNames lists the sandbox's clusters in rollout order, one per region.
 var clusterNames = []string{"eu1", "us1", "ap1"}
 
-// fleet is the sandbox that all tests share, each with deployments of its own.
+// fleet is the sandbox that all tests share, each with its own deployments.
 type fleet struct {
 	name, kubeconfig string
 	clients          map[string]kubernetes.Interface
-	pods, services   map[string][]string // networks by cluster: that of IPv4, then that of IPv6
+	pods, services   map[string][]string // by cluster: IPv4, then IPv6
 }
 
 var shared struct {
@@ -34,7 +34,7 @@ var shared struct {
 	err   error
 }
 
-// theFleet starts the fleet for the first test that asks.
+// theFleet starts the sandbox on first use.
 func theFleet(t *testing.T) *fleet {
 	t.Helper()
 	shared.once.Do(func() {
@@ -79,7 +79,7 @@ func (f *fleet) up() error {
 	return nil
 }
 
-// connect makes a client and reads the cluster's networks from what Kubernetes itself says.
+// connect creates a client and reads the cluster's pod and Service CIDRs.
 func (f *fleet) connect(cluster string) error {
 	rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: f.kubeconfig}
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules,
@@ -111,7 +111,7 @@ func (f *fleet) connect(cluster string) error {
 	return nil
 }
 
-// service gives the addresses of a cluster's service networks with that last byte.
+// service returns the address with the given last byte in each of the cluster's Service CIDRs.
 func (f *fleet) service(cluster string, last byte) []netip.Addr {
 	var addresses []netip.Addr
 	for _, network := range f.services[cluster] {
@@ -123,12 +123,11 @@ func (f *fleet) service(cluster string, last byte) []netip.Addr {
 	return addresses
 }
 
-// command prepares an invocation of the sandbox.
 func (f *fleet) command(args ...string) *exec.Cmd {
 	return exec.Command(tools.sandbox, append([]string{args[0], "--name", f.name}, args[1:]...)...)
 }
 
-// run executes the sandbox binary and returns what it printed on standard output.
+// run returns the command's standard output.
 func (f *fleet) run(args ...string) (string, error) { return subprocess.Output(f.command(args...)) }
 
 func (f *fleet) must(t *testing.T, args ...string) string {
@@ -140,14 +139,13 @@ func (f *fleet) must(t *testing.T, args ...string) string {
 	return out
 }
 
-// kubectl runs the real kubectl against one cluster.
 func (f *fleet) kubectl(t *testing.T, cluster string, args ...string) subprocess.Result {
 	t.Helper()
 	return subprocess.Run(t, exec.CommandContext(t.Context(), tools.kubectl,
 		append([]string{"--kubeconfig", f.kubeconfig, "--context", cluster}, args...)...))
 }
 
-// at runs a program at a place outside of all clusters, in the background, until the test ends.
+// at starts a program in the background, on a sandbox host outside all clusters.
 func (f *fleet) at(t *testing.T, place string, args ...string) *subprocess.Process {
 	t.Helper()
 	return subprocess.Start(t, f.command(append([]string{"run", "--at", place, "--"}, args...)...))

@@ -13,9 +13,8 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// TestLostRegion: five members as 2+2+1, and a client that writes all the time. In the middle of an upgrade the run is
-// killed, and the region of one goes dark. From another machine, with nothing but the topology and kubeconfigs, the
-// same command upgrades all others; when the region is back, it ends the upgrade.
+// Five members run as 2+2+1 under write load. The run is killed during an upgrade, and the one-member region goes down. On another
+// machine with only the topology and kubeconfigs, the same command upgrades the other members, and finishes when the region returns.
 func TestLostRegion(t *testing.T) {
 	d := newDeployment(t, "parted", 5)
 	d.write(func(s *settings) {
@@ -61,7 +60,6 @@ func TestLostRegion(t *testing.T) {
 	holds(t, c.leaves(), "upgrade")
 }
 
-// standsStillWithoutTwo: nobody is restarted while a region of two members is gone.
 func (d *deployment) standsStillWithoutTwo(elsewhere *deployment, c *client) {
 	d.t.Helper()
 	c.begins("two are lost")
@@ -73,7 +71,7 @@ func (d *deployment) standsStillWithoutTwo(elsewhere *deployment, c *client) {
 		d.t.Errorf("without eu1 %v were restarted", got)
 	}
 	c.writes(50)
-	elsewhere.write(func(s *settings) { s.CPU = "300m" }) // as they run still
+	elsewhere.write(func(s *settings) { s.CPU = "300m" }) // the value that the pods still run with
 	d.fleet.must(d.t, "start", "eu1")
 	elsewhere.apply()
 	if got := elsewhere.restarted()[before:]; len(got) > 0 {
@@ -82,14 +80,14 @@ func (d *deployment) standsStillWithoutTwo(elsewhere *deployment, c *client) {
 	elsewhere.expectEmpty()
 }
 
-// from is the same deployment on another machine, which has the topology and the kubeconfigs, and nothing of former runs.
+// from simulates another machine, which has the topology and kubeconfigs but no journals.
 func (d *deployment) from(state string) *deployment {
 	other := *d
 	other.state = state
 	return &other
 }
 
-// restarted are the members that runs on this machine have taken down, in order.
+// restarted returns the members that the runs in this state directory restarted, in order.
 func (d *deployment) restarted() []string {
 	var out []string
 	for _, e := range d.journals() {

@@ -8,7 +8,6 @@ import (
 	"testing"
 )
 
-// tools are the programs that the tests drive.
 var tools struct{ quorate, sandbox, kubectl, nslookup string }
 
 func TestMain(m *testing.M) {
@@ -21,7 +20,7 @@ func TestMain(m *testing.M) {
 	os.Exit(run(m))
 }
 
-// run gives every test a quorate that runs from an image, too: static.
+// run builds quorate statically, so that it also runs in a container image.
 func run(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "quorate-containers-")
 	if err != nil {
@@ -44,7 +43,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// makeNslookup copies busybox under the name of its tool, by which it is that tool.
+// makeNslookup copies busybox to dir/nslookup, because busybox selects the applet by its file name.
 func makeNslookup(dir string) error {
 	busybox, err := exec.LookPath("busybox")
 	if err != nil {

@@ -4,7 +4,7 @@ package containers
 
 import "testing"
 
-// TestMembers is the end of TestStory, for an etcd that had a dynamic membership and certificates from the start, and the older version.
+// This repeats the last part of TestLifecycle with the older etcd version, and with dynamic membership and TLS from the start.
 func TestMembers(t *testing.T) {
 	d := newDeployment(t, "shifting", 7)
 	d.write(func(s *settings) { s.Secure, s.Crowded = true, true })
@@ -18,7 +18,7 @@ func TestMembers(t *testing.T) {
 	d.isFoundedOnce()
 }
 
-// TestAStaticListFoundsAgain shows what the dynamic membership is for, and that isFoundedOnce brings it about.
+// This shows the failure that dynamic membership prevents, and that checkNoSecondBootstrap would trigger it.
 func TestAStaticListFoundsAgain(t *testing.T) {
 	d := newDeployment(t, "twice", 9)
 	d.write(func(s *settings) { s.Static = true })

@@ -15,21 +15,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// regroupings are the phases of changesItsMembers in which the client may wait for no longer than an election takes.
+// regroupings lists the phases of checkMembershipChanges in which writes may stall for at most a leader election.
 var regroupings = []string{"two members come", "a disk is replaced", "a region goes", "a region comes, two members go"}
 
-// changesItsMembers: three become five, one of them gets another disk, a region goes and comes, and five become three. The members
-// in eu1 and us1 that were there from the start run on through all of it.
+// changesItsMembers scales from three members to five, replaces one volume, removes and adds a region, and scales back to three. The
+// original members in eu1 and us1 never restart.
 func (d *deployment) changesItsMembers(c *client) {
 	d.t.Helper()
 	second := d.settings.Name + "-1"
 	d.regroups(c, "two members come", nil, func(s *settings) { s.Clusters[0].Replicas, s.Clusters[1].Replicas = 2, 2 })
 	d.replacesADisk(c, "us1", second)
 
-	all := d.settings.Clusters // each cluster has one node, so two regions survive nothing
+	all := d.settings.Clusters // each cluster has one node, so two regions tolerate no failure
 	d.regroups(c, "a region goes", []string{"ap1/" + d.pod()}, func(s *settings) { s.Survives, s.Clusters = "none", all[:2] })
 
-	d.leads("us1", second) // which is to go
+	d.leads("us1", second) // this member is removed next
 	d.regroups(c, "a region comes, two members go", []string{"eu1/" + second, "us1/" + second}, func(s *settings) {
 		s.Survives, s.Clusters = "region", all
 		s.Clusters[0].Replicas, s.Clusters[1].Replicas = 1, 1
@@ -38,7 +38,7 @@ func (d *deployment) changesItsMembers(c *client) {
 	d.expectEmpty()
 }
 
-// regroups applies a change of the topology, which ends the replicas that are named and no others.
+// regroups applies a topology change, which must terminate exactly the named replicas.
 func (d *deployment) regroups(c *client, phase string, ended []string, change func(*settings)) {
 	d.t.Helper()
 	before := d.processes()
@@ -50,7 +50,7 @@ func (d *deployment) regroups(c *client, phase string, ended []string, change fu
 	d.isAsDeclared()
 }
 
-// narrated runs quorate, and keeps what it said for whoever reads the test's log.
+// narrated runs quorate, expects success and logs the output.
 func (d *deployment) narrated(args ...string) {
 	d.t.Helper()
 	began := time.Now()
@@ -58,7 +58,7 @@ func (d *deployment) narrated(args ...string) {
 	d.t.Logf("quorate %s took %s:\n%s%s", args[0], time.Since(began).Round(time.Second), r.Stdout, r.Stderr)
 }
 
-// replacesADisk: a member whose disk was deleted stays out, and comes back as another member once somebody asks for that.
+// replacesADisk checks that a member whose volume was deleted cannot rejoin, and that `replace` adds it with a new member ID.
 func (d *deployment) replacesADisk(c *client, cluster, pod string) {
 	d.t.Helper()
 	replica, before, former := cluster+"/"+pod, d.processes(), d.members()
@@ -77,7 +77,7 @@ func (d *deployment) replacesADisk(c *client, cluster, pod string) {
 	}
 }
 
-// deletesDisk deletes the claim of a replica, and its pod, which gets an empty disk.
+// deletesDisk makes a replica restart with an empty volume.
 func (d *deployment) deletesDisk(cluster, pod string) {
 	d.t.Helper()
 	if r := d.fleet.kubectl(d.t, cluster, "delete", "-n", d.settings.Name, "pvc/datadir-"+pod, "pod/"+pod); r.Code != 0 {
@@ -85,7 +85,7 @@ func (d *deployment) deletesDisk(cluster, pod string) {
 	}
 }
 
-// staysOut waits until the etcd of a pod has ended because it is not on the list.
+// staysOut waits until etcd in the pod exits because it is not in the member list.
 func (d *deployment) staysOut(cluster, name string) {
 	d.t.Helper()
 	eventually(d.t, "the replica with an empty volume has exited", func() string {
@@ -97,7 +97,7 @@ func (d *deployment) staysOut(cluster, name string) {
 		failed := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 			return c.State.Terminated != nil || c.LastTerminationState.Terminated != nil
 		})
-		log, _ := pods.GetLogs(name, &corev1.PodLogOptions{}).DoRaw(d.t.Context()) // there is none before it has run
+		log, _ := pods.GetLogs(name, &corev1.PodLogOptions{}).DoRaw(d.t.Context()) // there is no log before the container has run
 		if !failed || !strings.Contains(string(log), "couldn't find local name") {
 			return fmt.Sprintf("%s/%s is %s, exited: %t", cluster, name, pod.Status.Phase, failed)
 		}
@@ -105,7 +105,7 @@ func (d *deployment) staysOut(cluster, name string) {
 	})
 }
 
-// processes are the containers of all replicas, by cluster/pod.
+// processes is keyed by cluster/pod.
 func (d *deployment) processes() map[string]string {
 	d.t.Helper()
 	out := map[string]string{}
@@ -123,7 +123,7 @@ func (d *deployment) processes() map[string]string {
 	return out
 }
 
-// ranOn: of the processes that there were, exactly those of the named replicas have ended.
+// ranOn checks that, of the containers in before, exactly those of the named replicas have terminated.
 func (d *deployment) ranOn(before map[string]string, ended ...string) {
 	d.t.Helper()
 	now := d.processes()
@@ -134,7 +134,7 @@ func (d *deployment) ranOn(before map[string]string, ended ...string) {
 	}
 }
 
-// members are the IDs of the members by cluster/pod, in hexadecimal. All of them vote.
+// members returns hexadecimal member IDs by cluster/pod, and checks that all members are voters.
 func (d *deployment) members() map[string]string {
 	d.t.Helper()
 	var list struct {
@@ -157,7 +157,8 @@ func (d *deployment) members() map[string]string {
 	return out
 }
 
-// isAsDeclared: the replicas of the topology are the members and the pods, and no empty disk could found a database or join this one.
+// isAsDeclared checks that the members and pods are the topology's replicas, and that the member list is closed, so that an empty volume
+// can neither bootstrap nor join a cluster.
 func (d *deployment) isAsDeclared() {
 	d.t.Helper()
 	var declared []string
@@ -175,7 +176,6 @@ func (d *deployment) isAsDeclared() {
 	assert.DeepEqual(d.t, slices.Sorted(maps.Keys(d.processes())), declared)
 }
 
-// leads makes a member the leader.
 func (d *deployment) leads(cluster, pod string) {
 	d.t.Helper()
 	id := d.members()[cluster+"/"+pod]
@@ -193,7 +193,7 @@ func (d *deployment) leads(cluster, pod string) {
 	})
 }
 
-// keptDisks are the replicas whose disks `quorate volumes` lists, sorted.
+// keptDisks returns the replicas that `quorate volumes` lists, sorted.
 func (d *deployment) keptDisks() []string {
 	d.t.Helper()
 	var doc struct{ Volumes []struct{ Replica string } }
@@ -206,7 +206,7 @@ func (d *deployment) keptDisks() []string {
 	return out
 }
 
-// losesTwoDisks leaves eu1 and us1 with empty disks, and the survivor where they do not reach it. That is the end of the database.
+// losesTwoDisks leaves eu1 and us1 with empty volumes and partitioned from ap1. The database does not recover from this.
 func (d *deployment) losesTwoDisks() {
 	d.t.Helper()
 	d.t.Cleanup(func() { d.fleet.must(d.t, "heal") })
@@ -218,7 +218,7 @@ func (d *deployment) losesTwoDisks() {
 	}
 }
 
-// isFoundedOnce: two of three members with empty disks found no second database.
+// isFoundedOnce checks that two of three members with empty volumes do not bootstrap a second cluster.
 func (d *deployment) isFoundedOnce() {
 	d.t.Helper()
 	d.losesTwoDisks()

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	beaconReplicas = 2 // in each cluster
+	beaconReplicas = 2
 )
 
 const beaconBase = `apiVersion: v1
@@ -60,7 +60,7 @@ spec:
   regions:
 %s`
 
-// TestNamesFollowPods: whenever a pod gets a new address, its name gives that one inside pods of all clusters.
+// Whenever a pod gets a new IP, its name resolves to that IP in pods of all clusters.
 func TestNamesFollowPods(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, "beacon", 13)
@@ -69,14 +69,13 @@ func TestNamesFollowPods(t *testing.T) {
 	d.expectEmpty()
 	d.verifiesFromInside()
 	d.startObservers()
-	for ordinal := range beaconReplicas { // every pod gets a new address, one of each cluster at a time
+	for ordinal := range beaconReplicas { // replace every pod, one per cluster at a time
 		d.move(fmt.Sprintf("beacon-%d", ordinal))
 	}
 	d.isDestroyed()
 }
 
-// isDestroyed takes the deployment out of its clusters. Nothing that is called after quorate is left, of the name
-// servers inside them either.
+// isDestroyed also covers the objects of the in-cluster DNS servers.
 func (d *deployment) isDestroyed() {
 	d.t.Helper()
 	d.expect(0, "destroy", "--delete-data", d.settings.Name, "--auto-approve")
@@ -92,8 +91,8 @@ func (d *deployment) isDestroyed() {
 	}
 }
 
-// verifiesFromInside: the nslookup in the container of a replica of every cluster gives every name of every cluster its
-// addresses, and so do the name servers inside.
+// verifiesFromInside checks that every name resolves correctly, both with nslookup in a replica of each cluster and at the in-cluster DNS
+// servers.
 func (d *deployment) verifiesFromInside() {
 	d.t.Helper()
 	r := d.expect(0, "dns", "verify", "--from-clusters", "--wait", "2m", "--output", "json")
@@ -120,7 +119,7 @@ func (d *deployment) verifiesFromInside() {
 	d.t.Logf("queried from inside:\n%s", d.expect(0, "dns", "verify", "--from-clusters", "--wait", "2m").Stdout)
 }
 
-// writeBeacon replaces the topology by one of many small pods.
+// writeBeacon replaces the etcd topology with one of minimal pods.
 func (d *deployment) writeBeacon() {
 	d.t.Helper()
 	var regions strings.Builder
@@ -143,14 +142,12 @@ func (d *deployment) writeBeacon() {
 	}
 }
 
-// answer is what an observer saw a name resolve to.
 type answer struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses"`
 }
 
-// startObservers puts a pod into every cluster that asks for every name all the time, as a replica
-// would: through the nameserver of its dnsConfig.
+// startObservers starts a pod in every cluster that continuously resolves all replica names through its dnsConfig, as a replica would.
 func (d *deployment) startObservers() {
 	d.t.Helper()
 	var names []string
@@ -176,7 +173,7 @@ func (d *deployment) startObservers() {
 			d.t.Fatal(err)
 		}
 	}
-	d.t.Cleanup(func() { // they ask all the time, and other tests want the machine
+	d.t.Cleanup(func() { // the constant queries would slow down other tests
 		for _, cluster := range clusterNames {
 			if err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Delete(context.Background(), "observer",
 				metav1.DeleteOptions{}); err != nil {
@@ -196,7 +193,7 @@ func (d *deployment) answers(cluster string) []answer {
 	d.t.Helper()
 	text, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).GetLogs("observer", &corev1.PodLogOptions{}).DoRaw(d.t.Context())
 	if err != nil {
-		return nil // its container does not run yet
+		return nil // the container is not running yet
 	}
 	var all []answer
 	for line := range bytes.Lines(text) {
@@ -209,7 +206,7 @@ func (d *deployment) answers(cluster string) []answer {
 	return all
 }
 
-// move deletes a pod of each cluster and waits until every observer sees its name at a new address.
+// move deletes the named pod in each cluster, and waits until every observer resolves it to a new address.
 func (d *deployment) move(pod string) {
 	d.t.Helper()
 	before := d.current()
@@ -230,7 +227,7 @@ func (d *deployment) move(pod string) {
 	})
 }
 
-// current is the newest answer of each observer for each name.
+// current returns each observer's latest answer for each name.
 func (d *deployment) current() map[string]string {
 	d.t.Helper()
 	newest := map[string]string{}

@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TestNetworkFromInside: before anything is installed, real pods of every cluster open connections to those of all others at the
-// database's ports, find their cluster's DNS, and are gone afterwards.
+// Before installation, real probe pods in every cluster connect to the database ports of all other clusters and reach their cluster's DNS
+// service. They are deleted afterwards.
 func TestNetworkFromInside(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, "probed", 14)

@@ -15,9 +15,8 @@ import (
 	"quorate.dev/quorate/planner/preflight"
 )
 
-// TestWhoMayConnect: an etcd with networkPolicy installs over dual-stack clusters and stays whole, its ports are open
-// to those whom the topology names and closed to all others, by IPv4 and by IPv6, and its names have the addresses that
-// its Service publishes.
+// An etcd with networkPolicy is healthy on dual-stack clusters. Its ports are open only to the clients that the topology names, over both
+// IPv4 and IPv6. Its DNS records have the address families of its Service.
 func TestWhoMayConnect(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, "guarded", 15)
@@ -38,7 +37,7 @@ func TestWhoMayConnect(t *testing.T) {
 		t.Error(wrong)
 	}
 	d.expectEmpty()
-	if variants.All { // the members listen to both families, whichever are named
+	if variants.All { // the members listen on both families, whichever are published
 		d.write(func(s *settings) { s.Families = "SingleStack" })
 		d.apply()
 		d.resolvesTo(1)
@@ -46,13 +45,13 @@ func TestWhoMayConnect(t *testing.T) {
 	}
 }
 
-// visitor is a pod beside the database, and what it may connect to of the replica in eu1.
+// visitor is a pod in the database's namespace, with the ports that it may reach on the replica in eu1.
 type visitor struct {
 	name, cluster, label string
 	ports                []string
 }
 
-// visitors: a range of addresses lets in the other clusters' replicas, and with them all pods there.
+// visitors includes a pod in another cluster. The CIDR rule that admits that cluster's replicas admits all its pods.
 func visitors() []visitor {
 	return []visitor{
 		{"reader", "eu1", "reads", []string{"2379"}},
@@ -62,7 +61,7 @@ func visitors() []visitor {
 	}
 }
 
-// invite starts a visitor, which can open connections and look names up as the replicas do.
+// invite starts a pod that can open connections, and that resolves names as the replicas do.
 func (d *deployment) invite(v visitor) {
 	d.t.Helper()
 	at := slices.IndexFunc(d.settings.Clusters, func(c clusterSettings) bool { return c.Name == v.cluster })
@@ -85,8 +84,8 @@ func (d *deployment) invite(v visitor) {
 	}
 }
 
-// connectAsAllowed waits until every visitor, and a client outside of all clusters, reaches what it may of the replica in eu1 and
-// nothing else, at all of its addresses.
+// connectAsAllowed waits until every probe pod reaches exactly its allowed ports on all addresses of the replica in eu1. A client outside
+// the clusters must reach none.
 func (d *deployment) connectAsAllowed() {
 	d.t.Helper()
 	addresses := d.addresses("eu1")
@@ -112,7 +111,7 @@ func (d *deployment) connectAsAllowed() {
 	}
 }
 
-// misjudged tells how the connections that could be opened differ from those at the ports, of each address; empty: they do not.
+// misjudged compares the probe's successful connections with the wanted ports on each address. It returns "" if they match.
 func misjudged(r subprocess.Result, addresses, ports []string) string {
 	var want, got []string
 	for _, address := range addresses {
@@ -131,7 +130,6 @@ func misjudged(r subprocess.Result, addresses, ports []string) string {
 	return fmt.Sprintf("%v are open, want %v:\n%s%s", got, want, r.Stdout, r.Stderr)
 }
 
-// addresses are all that the replica's pod has.
 func (d *deployment) addresses(cluster string) []string {
 	d.t.Helper()
 	pod, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.pod(), metav1.GetOptions{})
@@ -145,7 +143,7 @@ func (d *deployment) addresses(cluster string) []string {
 	return all
 }
 
-// resolvesTo waits until every replica's name gives that many of its pod's addresses, IPv4 first, asked over IPv6 in a pod of eu1.
+// resolvesTo waits until every replica's name resolves to that many of its pod IPs, IPv4 first. It queries over IPv6 from a pod in eu1.
 func (d *deployment) resolvesTo(families int) {
 	d.t.Helper()
 	for _, cluster := range clusterNames {

@@ -9,18 +9,17 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// TestRoomAsStatusSays: a full etcd with certificates writes again without a larger quota, by the commands that `quorate status` prints,
-// as they are printed.
+// The commands that `quorate status` prints work verbatim, and make a full etcd with TLS writable again without a larger quota.
 func TestRoomAsStatusSays(t *testing.T) {
 	d := newDeployment(t, "roomy", 3)
 	d.write(func(s *settings) { s.DataQuota, s.Secure = "1Mi", true })
 	d.apply()
 	d.fillsWithLiveData()
 
-	// The first page has the deletion, and the one after it the revision to compact to.
+	// The first status suggests the deletion, and the second has the revision to compact to.
 	for _, typed := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
 		var page string
-		eventually(t, "status shows the recovery steps", func() string { // on a busy machine the database may answer too late
+		eventually(t, "status shows the recovery steps", func() string { // on a busy machine the database query may time out
 			if page = d.expect(0, "status").Stdout; strings.Contains(page, typed[0]) {
 				return ""
 			}
@@ -38,7 +37,7 @@ func TestRoomAsStatusSays(t *testing.T) {
 	}
 }
 
-// types runs those commands of a status that have a word.
+// types runs the commands in the status output that contain keyword.
 func (d *deployment) types(page, word string) {
 	d.t.Helper()
 	ran := false

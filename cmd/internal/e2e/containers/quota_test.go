@@ -9,15 +9,15 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// TestQuotaFullOfLiveData: an etcd whose quota is so full of live data that no maintenance helps writes again by what `quorate status`
-// says, and has all that it acknowledged.
+// The quota is so full of live data that maintenance cannot help. After the change that `quorate status` suggests, etcd accepts writes
+// again and has all acknowledged data.
 func TestQuotaFullOfLiveData(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, "full", 4)
 	d.write(func(s *settings) { s.DataQuota = "1Mi" })
 	d.apply()
 	keys := d.fillsWithLiveData()
-	d.expectEmpty() // nothing is disarmed without room
+	d.expectEmpty() // the alarm is not disarmed while there is no free space
 
 	full := d.fullness()
 	if full.Alarm != "NOSPACE" || full.Way.Needs == "defragmentation" || full.Way.Field != "spec.dataQuota" {
@@ -45,10 +45,10 @@ func TestQuotaFullOfLiveData(t *testing.T) {
 
 func liveKey(n int) string { return fmt.Sprintf("live/%03d", n) }
 
-// liveValue is less than a tenth of the quota: a member that refuses it has no room.
+// liveValue is less than a tenth of the quota, so a member that rejects it is full.
 func liveValue(n int) string { return strings.Repeat(fmt.Sprintf("%03d,", n), 20_000) }
 
-// puts writes a key of its own, and tells whether there was space for it.
+// puts writes the nth key, and reports whether there was space for it.
 func (d *deployment) puts(n int) bool {
 	d.t.Helper()
 	r := d.etcdctl("eu1", "put", liveKey(n), liveValue(n))
@@ -58,8 +58,8 @@ func (d *deployment) puts(n int) bool {
 	return r.Code == 0
 }
 
-// fillsWithLiveData writes until the first write after a compaction, a defragmentation of all members and the disarming of the alarm is
-// refused. It returns how many keys were acknowledged.
+// fillsWithLiveData writes until etcd rejects the first write after compaction, defragmentation and disarming the alarm. It returns the
+// number of acknowledged keys.
 func (d *deployment) fillsWithLiveData() (keys int) {
 	d.t.Helper()
 	for maintained := -1; keys < 100; {
@@ -83,7 +83,7 @@ func (d *deployment) fillsWithLiveData() (keys int) {
 	return keys
 }
 
-// fullness is what the status says of the quota.
+// fullness is the quota section of `quorate status --output json`.
 type fullness struct {
 	Quotas []struct{}
 	Alarm  string
@@ -93,7 +93,7 @@ type fullness struct {
 func (d *deployment) fullness() fullness {
 	d.t.Helper()
 	var status struct{ Fullness *fullness }
-	eventually(d.t, "status reports the usage of all members", func() string { // on a busy machine they may come too late
+	eventually(d.t, "status reports the usage of all members", func() string { // on a busy machine the database query may time out
 		r := subprocess.Run(d.t, d.command("status", "--output", "json"))
 		status.Fullness = nil
 		err := json.Unmarshal([]byte(r.Stdout), &status)

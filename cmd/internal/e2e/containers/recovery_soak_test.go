@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// TestPromotionWithAuthentication: after `auth enable` only the leader promotes a learner. Here the leader is not the first replica
-// of its cluster.
+// After `auth enable`, only the leader can promote a learner. Here the leader is not the first replica of its cluster.
 func TestPromotionWithAuthentication(t *testing.T) {
 	d := newDeployment(t, "authed", 2)
 	defer d.releaseDNSAddress()
@@ -35,7 +34,7 @@ func TestPromotionWithAuthentication(t *testing.T) {
 	d.isAsDeclared()
 }
 
-// TestCorruptAlarm: `status` names the corrupt member although no pod is ready, and the command that it prints recovers the cluster.
+// `status` names the corrupt member although no pod is ready, and the command that it prints recovers the cluster.
 func TestCorruptAlarm(t *testing.T) {
 	for i, version := range []string{"v3.6.16", "v3.7.3"} {
 		t.Run(version, func(t *testing.T) {
@@ -92,7 +91,8 @@ func (d *deployment) raiseCorruptAlarm(replica string) {
 	pod, err := d.fleet.clients["eu1"].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.pod(), metav1.GetOptions{})
 	assert.NilError(d.t, err)
 	d.fleet.must(d.t, "run", "--at", "client", "--", "busybox", "wget", "-Y", "off", "-qO-", "--post-data",
-		fmt.Sprintf(`{"action":"ACTIVATE","alarm":"CORRUPT","memberID":"%d"}`, member), "http://"+pod.Status.PodIP+":2379/v3/maintenance/alarm")
+		fmt.Sprintf(`{"action":"ACTIVATE","alarm":"CORRUPT","memberID":"%d"}`, member),
+		"http://"+pod.Status.PodIP+":2379/v3/maintenance/alarm")
 	for _, cluster := range clusterNames {
 		r := d.fleet.kubectl(d.t, cluster, "wait", "-n", d.settings.Name, "pod/"+d.pod(), "--for=condition=Ready=false",
 			"--timeout="+patience.String())

@@ -14,12 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// disks is a class whose volumes the kubelet gives to the pods' group (fsGroup), as it does with the disks of clouds, and does not
-// with host paths.
+// disks has local volumes, to which the kubelet applies fsGroup as it does to cloud disks. It does not do so for hostPath volumes.
 const disks = "disks"
 
-// disk makes a volume of that class for a replica of the deployment in a cluster. Like those of host paths it lies in the sandbox's
-// directory, which every node sees at the same place.
+// disk creates a PV of localStorageClass. Its path is in the sandbox's directory, which every node mounts at the same location.
 func (d *deployment) disk(cluster string, number int) {
 	d.t.Helper()
 	name := fmt.Sprintf("disk-%s-%d", d.settings.Name, number)
@@ -47,8 +45,8 @@ func (d *deployment) disk(cluster string, number int) {
 	}
 }
 
-// leavesRootBehind: members that ran as root go on as another user, with their data, in namespaces that take no root any more. Their
-// next change brings that, and is refused without it.
+// leavesRootBehind enforces the restricted Pod Security level, and checks that change is refused without podSecurity: restricted. With
+// it, the members must run as non-root and keep their data.
 func (d *deployment) leavesRootBehind(change func(*settings)) {
 	d.t.Helper()
 	if r := d.etcdctl("eu1", "put", "/written-by", "root"); r.Code != 0 {

@@ -4,8 +4,7 @@ package containers
 
 import "testing"
 
-// TestSecure: the certificate authority of a running etcd is replaced, under a client that writes all the time and
-// moves to the next one between both halves.
+// The CA of a running etcd is rotated under write load. The client switches to the new CA between the two stages.
 func TestSecure(t *testing.T) {
 	d := newDeployment(t, "sealed", 8)
 	d.write(func(s *settings) { s.Secure = true })
@@ -16,7 +15,7 @@ func TestSecure(t *testing.T) {
 	}
 }
 
-// replacesItsAuthority: the members restart one at a time, once to trust the next authority and once to forget the former one.
+// replacesItsAuthority restarts the members one at a time, once to trust the new CA and once to drop the previous one.
 func (d *deployment) replacesItsAuthority(c *client) {
 	d.t.Helper()
 	c.begins("nothing happens")

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// getsCertificates: in one round members get certificates and a dynamic membership, and answer clients of both kinds. In the next one,
-// which upgrades them too, they find each other at new addresses, and let in nobody without a certificate.
+// getsCertificates enables TLS in two rollouts. The first adds certificates and dynamic membership, and members accept clients with and
+// without TLS. The second also upgrades etcd, moves peers to https URLs and requires client certificates.
 func (d *deployment) getsCertificates() *client {
 	d.t.Helper()
 	c := d.client()
@@ -36,7 +36,6 @@ func (d *deployment) getsCertificates() *client {
 	return c
 }
 
-// getsNewOnes: certificates are issued anew without a restart, and members show them.
 func (d *deployment) getsNewOnes() {
 	d.t.Helper()
 	started, serial := d.uids(), d.serial()
@@ -57,7 +56,7 @@ func (d *deployment) getsNewOnes() {
 	}
 }
 
-// serial is what is told of the certificate of the member in us1.
+// serial returns the certificate of the member in us1, from the certificates ConfigMap.
 func (d *deployment) serial() string {
 	d.t.Helper()
 	held, err := d.fleet.clients["us1"].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(), regions.CertificatesName(d.settings.Name),

@@ -14,10 +14,10 @@ import (
 
 const witnessPod = "witness"
 
-// clientIn starts a client in a pod, which knows nothing but the name of the installation's Service.
+// clientIn starts a client in a pod, which knows only the name of the installation's Service.
 func (s *spreading) clientIn(cluster string) *client {
 	s.t.Helper()
-	dir, err := os.MkdirTemp(filepath.Dir(s.fleet.kubeconfig), "client-") // nodes see the sandbox's directory, and have a /tmp of their own
+	dir, err := os.MkdirTemp(filepath.Dir(s.fleet.kubeconfig), "client-") // nodes share the sandbox's directory, but have their own /tmp
 	assert.NilError(s.t, err)
 	c := &client{deployment: s.deployment, dir: dir}
 	assert.NilError(s.t, os.WriteFile(c.log(), nil, 0o600))
@@ -47,7 +47,7 @@ func (s *spreading) clientIn(cluster string) *client {
 	return c
 }
 
-// dismiss ends such a client, which reads everything back, and tells what it saw.
+// dismiss deletes the pod, whose client then reads back all its writes, and returns the results.
 func (s *spreading) dismiss(c *client) []phase {
 	s.t.Helper()
 	s.kubectl(s.clients[c], "delete", "pod", witnessPod)

@@ -27,25 +27,25 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// form is a way in which others install an etcd: a file of testdata/adopt, its StatefulSet, and its Service for clients.
+// form is one way of installing etcd without quorate: a file in testdata/adopt, its StatefulSet and its client Service.
 type form struct {
 	manifests, set, service string
-	change                  func(s *spreading, manifests string) string // nil: they are applied as they are
+	change                  func(s *spreading, manifests string) string // nil: apply them unchanged
 }
 
 var published = form{manifests: "etcd.yaml", set: "etcd", service: "etcd-client"}
 
-// spreading is such an etcd on its way. Commands go to spread.yaml.
+// spreading is a single-cluster etcd that the test adopts and expands. Commands use spread.yaml.
 type spreading struct {
 	*deployment
 	form
-	clients map[*client]string // the cluster of each
-	// With certificates: the flags that etcdctl needs in a member, and what writes those of a client into a directory.
+	clients map[*client]string
+	// These fields are set only with TLS.
 	connection []string
 	certify    func(dir string)
 }
 
-// install applies the manifests in the first cluster, and writes some data. That cluster has one node, and nothing is gained by waiting.
+// install applies the manifests in eu1 and writes some data. It adapts them to a single node and shortens the probe delays.
 func install(t *testing.T, namespace string, f form, replicas []int) *spreading {
 	t.Helper()
 	s := &spreading{deployment: newDeployment(t, namespace, 0), form: f, clients: map[*client]string{}}
@@ -97,7 +97,7 @@ func (s *spreading) ask(cluster string, args ...string) string {
 	return s.kubectl(cluster, s.inPod(args...)...)
 }
 
-// identity is the database's ID, and the peer URL of each member by its ID. All of them vote.
+// identity returns etcd's cluster ID and the peer URLs by member ID. It checks that all members are voters.
 func (s *spreading) identity(cluster string) (string, map[string]string) {
 	s.t.Helper()
 	var list struct {
@@ -120,7 +120,7 @@ func (s *spreading) identity(cluster string) (string, map[string]string) {
 	return list.Header.ID.String(), members
 }
 
-// containers are the ID of each replica's container and how often it was restarted, by cluster/pod.
+// containers returns each replica's container ID and restart count, by cluster/pod.
 func (s *spreading) containers() map[string]string {
 	s.t.Helper()
 	out := map[string]string{}
@@ -138,7 +138,7 @@ func (s *spreading) containers() map[string]string {
 	return out
 }
 
-// quorate runs it, and keeps what it said for whoever reads the test's log.
+// quorate runs quorate and logs its output, whatever the exit code.
 func (s *spreading) quorate(args ...string) subprocess.Result {
 	s.t.Helper()
 	began := time.Now()
@@ -147,10 +147,10 @@ func (s *spreading) quorate(args ...string) subprocess.Result {
 	return r
 }
 
-// nameServer is the address of the place outside of all clusters at which the zone is answered.
+// nameServer returns the address outside the clusters at which the DNS zone is served.
 func (s *spreading) nameServer() string {
 	s.t.Helper()
-	s.fleet.must(s.t, "run", "--at", "client", "--", "true") // makes the place
+	s.fleet.must(s.t, "run", "--at", "client", "--", "true") // creates the external host
 	var status struct {
 		Outside []struct{ Name, Address string }
 	}
@@ -162,7 +162,6 @@ func (s *spreading) nameServer() string {
 // allowRemoval lets a plan scale down the original cluster: `adopt` enables scale-in protection.
 const allowRemoval = "--allow-removal=eu1"
 
-// isAdopted takes the etcd over, and starts the name server for where it is to go.
 func (s *spreading) isAdopted() {
 	s.t.Helper()
 	address := s.nameServer()
@@ -185,7 +184,7 @@ func (s *spreading) isAdopted() {
 	server.WaitFor(s.t, "", s.zone()+". at ")
 }
 
-// hurry writes into a topology that nothing is gained by waiting, and how long a step may take.
+// hurry sets short soak periods and the given step timeout in a topology file.
 func (s *spreading) hurry(file, timeout string) {
 	s.t.Helper()
 	text, err := os.ReadFile(file)
@@ -201,7 +200,7 @@ func (s *spreading) hurry(file, timeout string) {
 	assert.NilError(s.t, os.WriteFile(file, text, 0o600))
 }
 
-// getsNames has the DNS of every cluster forward the zone, until the test ends.
+// getsNames makes every cluster's DNS service forward the DNS zone until the test finishes.
 func (s *spreading) getsNames() {
 	s.t.Helper()
 	s.narrated("dns", "stub", "--apply", "--auto-approve")
@@ -212,15 +211,15 @@ func (s *spreading) getsNames() {
 	})
 }
 
-// killedAfterUpdates runs `quorate apply` through a proxy before the first cluster. Once so many members were given new addresses, it kills
-// the run at the request with which it would restart a replica, and that request goes nowhere.
+// killedAfterUpdates runs `quorate apply` through a proxy for eu1. After n members have new peer URLs, it kills the run at the request
+// that would restart a replica, and drops that request.
 func (s *spreading) killedAfterUpdates(n int) {
 	s.t.Helper()
 	config, err := clientcmd.LoadFromFile(s.fleet.kubeconfig)
 	assert.NilError(s.t, err)
 	forward := proxyTo(s.t, config, "eu1")
 	var mu sync.Mutex
-	updates := map[string]bool{} // by address: a command is sent again if a variable shadows one of its flags
+	updates := map[string]bool{} // by URL, because a command is retried if an environment variable shadows one of its flags
 	var run *subprocess.Process
 	started := make(chan struct{})
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -236,7 +235,7 @@ func (s *spreading) killedAfterUpdates(n int) {
 			return
 		}
 		<-started
-		_ = run.Signal(syscall.SIGKILL) // it may have ended already
+		_ = run.Signal(syscall.SIGKILL) // it may have exited already
 		run.Wait()
 	}))
 	defer proxy.Close()
@@ -252,12 +251,12 @@ func (s *spreading) killedAfterUpdates(n int) {
 	assert.Equal(s.t, code, -1)
 }
 
-// proxyTo passes requests on to the API server of a context, with its credentials.
+// proxyTo forwards requests to the API server of a context, with that context's credentials.
 func proxyTo(t *testing.T, config *api.Config, context string) http.Handler {
 	t.Helper()
 	direct, err := clientcmd.NewNonInteractiveClientConfig(*config, context, nil, nil).ClientConfig()
 	assert.NilError(t, err)
-	direct.NextProtos = []string{"http/1.1"} // commands upgrade their connections
+	direct.NextProtos = []string{"http/1.1"} // exec needs a connection upgrade
 	target, err := url.Parse(direct.Host)
 	assert.NilError(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)

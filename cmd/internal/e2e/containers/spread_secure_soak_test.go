@@ -26,7 +26,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// TestCertificatesAfterSpreading gives certificates to an etcd that has spread without. Its clients keep the name of their Service.
+// An etcd that was expanded without TLS gets certificates. Its clients keep using the same Service name.
 func TestCertificatesAfterSpreading(t *testing.T) {
 	s := install(t, "afterwards", published, []int{1, 1, 1})
 	id, members := s.identity("eu1")
@@ -40,7 +40,7 @@ func TestCertificatesAfterSpreading(t *testing.T) {
 
 	s.writeTLS(tls)
 	s.appliesUnderAClient("certificates come")
-	s.ask("eu1", "del", "--prefix", "/quorate/witness/") // the next client counts from 1 again
+	s.ask("eu1", "del", "--prefix", "/quorate/witness/") // the next client starts counting at 1 again
 
 	s.settings.Secure = true
 	s.certify = func(dir string) { s.expect(0, "certs", "client", "witness", "--output-dir", dir) }
@@ -56,8 +56,7 @@ func TestCertificatesAfterSpreading(t *testing.T) {
 	s.narrated("certs", "check")
 }
 
-// TestSpreadWithCertificates spreads an etcd that others installed with one certificate for clients and another one for peers, whose
-// addresses it checks.
+// The existing etcd has one certificate for clients and another for peers, whose addresses it verifies.
 func TestSpreadWithCertificates(t *testing.T) {
 	ca, err := certificates.NewCA("theirs", time.Now(), rand.Reader)
 	assert.NilError(t, err)
@@ -90,14 +89,14 @@ func TestSpreadWithCertificates(t *testing.T) {
 		}
 		s.secret(ca, cluster, "peer", "etcd-0"+in)
 	}
-	s.kubectl("eu1", "annotate", "pods", "--all", "example.com/renewed=1") // the kubelet brings the Secrets at once then
+	s.kubectl("eu1", "annotate", "pods", "--all", "example.com/renewed=1") // makes the kubelet refresh the Secrets immediately
 	eventually(t, "the members present the new certificates", func() string { return strings.Join(s.refusals(), ", ") })
 	s.appliesUnderAClient("spread")
 	s.isTheSame("us1", id, members)
 	s.outlivesTheFirstRegion()
 }
 
-// withCertificates has the published etcd require certificates, from Secrets as cert-manager fills them.
+// withCertificates makes the upstream etcd require certificates, from Secrets in cert-manager's format.
 func withCertificates(manifests string) string {
 	const item = "\n        - "
 	flags, mounts, volumes := "", "", ""
@@ -112,7 +111,7 @@ func withCertificates(manifests string) string {
 		"      containers:", "      volumes: ["+volumes+"]\n      containers:").Replace(manifests)
 }
 
-// issued returns the files of a Secret with a certificate for these names and addresses.
+// issued returns the data of a TLS Secret for these DNS names and IP addresses.
 func issued(t *testing.T, ca *certificates.CA, names ...string) map[string][]byte {
 	t.Helper()
 	want := certificates.Wanted{User: "etcd", Server: true, Client: true}
@@ -128,7 +127,7 @@ func issued(t *testing.T, ca *certificates.CA, names ...string) map[string][]byt
 	return map[string][]byte{"ca.crt": ca.Certificate(), "tls.crt": pair.Certificate, "tls.key": pair.Key()}
 }
 
-// secret makes or renews such a Secret, and its namespace if there is none.
+// secret creates or updates the Secret, and creates its namespace if necessary.
 func (s *spreading) secret(ca *certificates.CA, cluster, name string, names ...string) {
 	s.t.Helper()
 	core, ctx := s.fleet.clients[cluster].CoreV1(), s.t.Context()
@@ -154,7 +153,7 @@ func (s *spreading) writeTLS(tls regions.TLS) {
 	assert.NilError(s.t, os.WriteFile(s.file(), text, 0o600))
 }
 
-// refusals are the codes with which the plan is refused, sorted.
+// refusals returns the distinct codes, sorted.
 func (s *spreading) refusals() []string {
 	s.t.Helper()
 	r := subprocess.Run(s.t, s.command("plan", "--output", "json", allowRemoval))
@@ -168,7 +167,7 @@ func (s *spreading) refusals() []string {
 	return slices.Compact(slices.Sorted(slices.Values(codes)))
 }
 
-// appliesUnderAClient runs the plan while a client of the first cluster's Service writes.
+// appliesUnderAClient applies the plan while a client writes through the Service in eu1.
 func (s *spreading) appliesUnderAClient(phase string) {
 	s.t.Helper()
 	c := s.clientIn("eu1")

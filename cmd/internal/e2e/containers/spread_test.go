@@ -17,11 +17,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestSpread takes the etcd of etcd.io from one cluster to one member in each of three regions. It stops a region and changes the
-// clusters' DNS, so no other test runs beside it.
+// The etcd from the manifests of etcd.io expands from one cluster to one member in each of three regions. The test stops a region and
+// changes the clusters' DNS, so it does not run in parallel.
 func TestSpread(t *testing.T) { spreads(t, "etcd", published, 1, 1, 1) }
 
-// spreads is the whole way, with so many replicas in each cluster at its end.
+// spreads installs, adopts and expands an etcd to the given replica count in each cluster.
 func spreads(t *testing.T, namespace string, f form, replicas ...int) {
 	t.Helper()
 	s := install(t, namespace, f, replicas)
@@ -54,7 +54,7 @@ func spreads(t *testing.T, namespace string, f form, replicas ...int) {
 	s.isTheSame("us1", id, members)
 }
 
-// stopsWithoutNames: the zone is answered, but the clusters' DNS does not know where.
+// stopsWithoutNames applies while the DNS zone is served, but the clusters do not forward it yet.
 func (s *spreading) stopsWithoutNames() {
 	s.t.Helper()
 	s.hurry(s.file(), "15s")
@@ -73,7 +73,7 @@ func (s *spreading) stopsWithoutNames() {
 	s.mayLoseARegion(false)
 }
 
-// isRehearsed: the model goes the whole way, and the plan restarts each of the three once.
+// isRehearsed checks that the rehearsal succeeds, and that the plan restarts each original member once.
 func (s *spreading) isRehearsed() {
 	s.t.Helper()
 	s.narrated("rehearse", "--from", filepath.Join(s.dir, "topology.yaml"))
@@ -90,8 +90,8 @@ func (s *spreading) isRehearsed() {
 	s.mayLoseARegion(false)
 }
 
-// isKilledBeforeARestart leaves the worst that a run can: one member has its new name, and the others look for a second one under a name
-// that it does not run with yet.
+// isKilledBeforeARestart leaves the worst intermediate state: one member runs with its new name, and a second has a new peer URL that it
+// does not use yet.
 func (s *spreading) isKilledBeforeARestart(former map[string]string) {
 	s.t.Helper()
 	before := s.containers()
@@ -114,7 +114,7 @@ func (s *spreading) isKilledBeforeARestart(former map[string]string) {
 	s.mayLoseARegion(false)
 }
 
-// goesOnElsewhere ends the work on a machine that has no journal.
+// goesOnElsewhere finishes the expansion without the journal of the killed run.
 func (s *spreading) goesOnElsewhere() {
 	s.t.Helper()
 	journals, err := filepath.Glob(filepath.Join(s.state, "quorate", s.settings.Name, "*.jsonl"))
@@ -125,7 +125,7 @@ func (s *spreading) goesOnElsewhere() {
 	s.mayLoseARegion(true)
 }
 
-// mayLoseARegion asks `quorate status`.
+// mayLoseARegion checks the fault tolerance that `quorate status` reports.
 func (s *spreading) mayLoseARegion(want bool) {
 	s.t.Helper()
 	var status struct {
@@ -139,7 +139,7 @@ func (s *spreading) mayLoseARegion(want bool) {
 	}
 }
 
-// restartedOnce: each of the three had one new pod and each other member one pod, and no container that is left was started twice.
+// restartedOnce checks that each original member had two pods and each new member one, and that no current container has restarted.
 func (s *spreading) restartedOnce(recorded *podwatch.Recorder) {
 	s.t.Helper()
 	want := map[string]int{"eu1/" + witnessPod: 1}
@@ -157,8 +157,8 @@ func (s *spreading) restartedOnce(recorded *podwatch.Recorder) {
 	}
 }
 
-// isTheSame: it is the same database with the data from before, its members are the declared replicas under their names in the zone, and
-// those that have stayed in the first cluster have their former IDs.
+// isTheSame checks that the cluster ID and the data are unchanged, that the members are the desired replicas with names in the DNS zone,
+// and that the members in eu1 kept their IDs.
 func (s *spreading) isTheSame(askedIn, id string, former map[string]string) {
 	s.t.Helper()
 	now, members := s.identity(askedIn)
@@ -176,10 +176,10 @@ func (s *spreading) isTheSame(askedIn, id string, former map[string]string) {
 	assert.Equal(s.t, s.ask(askedIn, "get", "before", "--print-value-only"), liveValue(0)+"\n")
 }
 
-// outlivesTheFirstRegion stops it under a client in another one.
+// outlivesTheFirstRegion stops eu1 while a client in us1 writes.
 func (s *spreading) outlivesTheFirstRegion() {
 	s.t.Helper()
-	s.ask("us1", "del", "--prefix", "/quorate/witness/") // the next client counts from 1 again
+	s.ask("us1", "del", "--prefix", "/quorate/witness/") // the next client starts counting at 1 again
 	c := s.clientIn("us1")
 	c.begins("nothing happens")
 	c.writes(50)
@@ -192,12 +192,11 @@ func (s *spreading) outlivesTheFirstRegion() {
 	holds(s.t, s.dismiss(c))
 }
 
-// founders are the replicas of the installation.
 func (s *spreading) founders() []string {
 	return []string{"eu1/" + s.set + "-0", "eu1/" + s.set + "-1", "eu1/" + s.set + "-2"}
 }
 
-// declared are the replicas at the end, sorted.
+// declared returns the replicas after the expansion, sorted.
 func (s *spreading) declared() []string {
 	var out []string
 	for _, c := range s.settings.Clusters {

@@ -13,17 +13,16 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
-// electionTimeout is the profile's (kustomize/profiles/etcd).
+// electionTimeout matches the profile in kustomize/profiles/etcd.
 const electionTimeout = 2500 * time.Millisecond
 
-// TestStory is the life of one etcd while a client in a fourth place writes all the time. It begins as root, without
-// certificates and with a static list of members. It stops and cuts off regions, so that no other test runs beside it: parallel
-// ones come after.
+// One etcd goes through its whole lifecycle while a client outside the clusters writes continuously. It starts as root, without TLS and
+// with a static member list. The test stops and partitions regions, so it does not run in parallel.
 func TestStory(t *testing.T) {
 	d := newDeployment(t, "ledger", 11)
 	d.write(func(s *settings) { s.Class, s.Static, s.Crowded = disks, true, true })
 	for _, cluster := range clusterNames {
-		for n := range 5 { // as many as us1 uses up
+		for n := range 5 { // the number of PVs that us1 consumes
 			d.disk(cluster, n)
 		}
 	}
@@ -44,7 +43,7 @@ func TestStory(t *testing.T) {
 	d.isFoundedOnce()
 }
 
-// takesWrites: `quorate client` writes and reads as the guide on trying it says, with certificates and without.
+// takesWrites runs the `quorate client` commands of the quickstart guide.
 func (d *deployment) takesWrites() {
 	d.t.Helper()
 	for _, words := range [][]string{{"put", "greeting", "hello"}, {"get", "greeting"}} {
@@ -57,7 +56,7 @@ func (d *deployment) takesWrites() {
 	}
 }
 
-// drills loses something on purpose for a while, and has the client tell of it.
+// drills runs a drill as a separate phase of the client's log.
 func (d *deployment) drills(c *client, name, lost string, more ...string) {
 	d.t.Helper()
 	c.begins(name)
@@ -66,7 +65,7 @@ func (d *deployment) drills(c *client, name, lost string, more ...string) {
 	}, more...)...)
 }
 
-// holds: no acknowledged write was lost, and a rollout kept the client waiting for no longer than an election takes.
+// holds checks that no acknowledged write was lost, and that writes stalled for at most a leader election in the rollout phases.
 func holds(t *testing.T, phases []phase, rollouts ...string) {
 	t.Helper()
 	for _, p := range phases {
@@ -85,8 +84,7 @@ func holds(t *testing.T, phases []phase, rollouts ...string) {
 	}
 }
 
-// undisturbed is the longest time without a write while nothing was done to the database: what this machine
-// is good for now.
+// undisturbed returns the longest gap between writes while the database was undisturbed, which reflects the machine's current load.
 func undisturbed(phases []phase) time.Duration {
 	var longest time.Duration
 	for _, p := range phases {
@@ -97,7 +95,7 @@ func undisturbed(phases []phase) time.Duration {
 	return longest
 }
 
-// installs: names first, then region by region, the database's ID on record, nothing left to do.
+// installs installs etcd and checks that it is healthy, that its cluster ID is in the state ConfigMap, and that the plan is then empty.
 func (d *deployment) installs() {
 	d.t.Helper()
 	d.apply()
@@ -126,8 +124,8 @@ func mapValues(m map[string]string) []string {
 	return out
 }
 
-// upgrades: one member at a time, never two down, the leader's place handed over before. A whole region goes dark while
-// all members are up in a soak: the run holds and the client goes on; the region returns, and the run ends well.
+// upgrades checks that the members are updated one at a time. A region goes down during a soak: the run waits while the client keeps
+// writing, and finishes when the region returns.
 func (d *deployment) upgrades(c *client) {
 	d.t.Helper()
 	before := len(d.journals())
@@ -155,7 +153,7 @@ func (d *deployment) upgrades(c *client) {
 	d.expectEmpty()
 }
 
-// holdsWithoutARegion stops one during a run, until the client has written on and the region is back.
+// holdsWithoutARegion stops ap1 during a run, and starts it again after the client has made more writes.
 func (d *deployment) holdsWithoutARegion(c *client, run *subprocess.Process) {
 	d.t.Helper()
 	c.begins("a region is stopped")
@@ -169,7 +167,7 @@ func (d *deployment) holdsWithoutARegion(c *client, run *subprocess.Process) {
 	eventually(d.t, "the region is back", func() string { return d.unhealthy("eu1") })
 }
 
-// saysWhenARegionMayBeLost: not while a member restarts, and in between.
+// saysWhenARegionMayBeLost checks that the plan tolerates no failure while a member restarts, and the loss of a region during soaks.
 func (d *deployment) saysWhenARegionMayBeLost() {
 	d.t.Helper()
 	restarts, pauses := 0, 0
@@ -192,7 +190,7 @@ func (d *deployment) saysWhenARegionMayBeLost() {
 	}
 }
 
-// losesItsLeader: its pod goes without a warning.
+// losesItsLeader force-deletes the leader's pod.
 func (d *deployment) losesItsLeader(c *client) {
 	d.t.Helper()
 	c.begins("the leader is killed")
@@ -207,8 +205,7 @@ func (d *deployment) losesItsLeader(c *client) {
 	c.writes(50)
 }
 
-// isCutOff: a region is partitioned from all others. It takes no writes; its pod gets a new address
-// meanwhile; healed, it is found by its name again.
+// isCutOff isolates ap1, which must reject writes. Its pod gets a new IP meanwhile, and must rejoin by DNS name once the partition heals.
 func (d *deployment) isCutOff(c *client) {
 	d.t.Helper()
 	c.begins("a region is cut off")
@@ -246,7 +243,7 @@ func (d *deployment) isCutOff(c *client) {
 	}
 }
 
-// address is the replica's pod IP, empty while it has none.
+// address returns "" if the cluster's first pod is missing, terminating or has no IP yet.
 func (d *deployment) address(cluster string) string {
 	pod, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.pod(), metav1.GetOptions{})
 	if err != nil || pod.DeletionTimestamp != nil {

@@ -1,5 +1,5 @@
-// Package podwatch records every change of a deployment's pods in all clusters, and holds a run's journal
-// against it.
+// Package podwatch records the pod events of a deployment in all clusters, and audits a run's journal against them. Start with
+// StartRecording and Recorder.AssertOneDownAtATime.
 package podwatch
 
 import (
@@ -22,28 +22,27 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// Event is one watch event of a pod, reduced to whether the replica serves.
+// Event is a pod watch event, reduced to the replica's availability.
 type Event struct {
-	Version uint64 // resourceVersion: the order within one cluster
+	Version uint64 // orders the events within one cluster
 	Pod     string
 	UID     string
 	Up      bool
-	Gone    bool // the pod is not there any more
+	Gone    bool
 	Image   string
-	At      time.Time // when this process saw it; for messages alone
+	At      time.Time // for messages only
 }
 
-// Recorder keeps every pod event of a namespace in all clusters. Three watches
-// have no common clock, so nothing is judged by time: what an engine's write was
-// decided on is known from the resourceVersions it journaled.
+// Recorder stores every pod event of a namespace in all clusters. The watches have no common clock, so checks use the resourceVersions
+// that the engine journaled with each write, never timestamps.
 type Recorder struct {
 	mu     sync.Mutex
-	events map[string][]Event // cluster → in resourceVersion order
+	events map[string][]Event // by cluster, in resourceVersion order
 	stop   context.CancelFunc
 	done   sync.WaitGroup
 }
 
-// Record begins to watch the pods of a namespace in these clusters, by name.
+// Record watches the pods of a namespace until Close is called or the test finishes. clients is keyed by cluster name.
 func Record(t testing.TB, clients map[string]kubernetes.Interface, namespace string) *Recorder {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -70,7 +69,7 @@ func Record(t testing.TB, clients map[string]kubernetes.Interface, namespace str
 	return r
 }
 
-// Close ends the watches.
+// Close stops the watches.
 func (r *Recorder) Close() { r.stop(); r.done.Wait() }
 
 func (r *Recorder) follow(cluster string, w watch.Interface) {
@@ -84,7 +83,7 @@ func (r *Recorder) follow(cluster string, w watch.Interface) {
 func (r *Recorder) add(cluster string, pod *corev1.Pod, exists bool) {
 	version, err := strconv.ParseUint(pod.ResourceVersion, 10, 64)
 	if err != nil {
-		panic(err) // Kubernetes 1.37 guarantees numbers (KEP-5504)
+		panic(err) // Kubernetes 1.37 guarantees numeric resourceVersions (KEP-5504)
 	}
 	e := Event{Version: version, Pod: pod.Name, UID: string(pod.UID), At: time.Now(), Image: pod.Spec.Containers[0].Image}
 	e.Gone = !exists
@@ -96,14 +95,14 @@ func (r *Recorder) add(cluster string, pod *corev1.Pod, exists bool) {
 	r.events[cluster] = append(r.events[cluster], e)
 }
 
-// Events are those of one cluster so far.
+// Events returns the events of one cluster so far.
 func (r *Recorder) Events(cluster string) []Event {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.events[cluster])
 }
 
-// Born counts the pods that each replica had, as cluster/pod: one for those that were never made anew.
+// Born returns the number of pods that each replica has had, keyed by cluster/pod. It is 1 if the pod was never recreated.
 func (r *Recorder) Born() map[string]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -119,14 +118,13 @@ func (r *Recorder) Born() map[string]int {
 	return born
 }
 
-// clusters are those that are watched, sorted.
 func (r *Recorder) clusters() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Sorted(maps.Keys(r.events))
 }
 
-// downAt are the replicas of a cluster that did not serve at a resourceVersion. Those that have left count until their pods are gone.
+// downAt returns the replicas of a cluster that were not ready at a resourceVersion. Removed replicas count until their pods are deleted.
 func (r *Recorder) downAt(cluster string, version uint64, left map[string]bool) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,7 +144,6 @@ func (r *Recorder) downAt(cluster string, version uint64, left map[string]bool) 
 	return down
 }
 
-// worst is the most replicas of one cluster that were down at once.
 func (r *Recorder) worst(cluster string, left map[string]bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -164,10 +161,9 @@ func (r *Recorder) worst(cluster string, left map[string]bool) int {
 	return worst
 }
 
-// Judge holds an update against what was recorded: whenever the engine decided to
-// take a replica down, every other replica of every cluster served in the very
-// picture it decided on; and within each cluster never more than one was down. It
-// returns the replicas in the order in which they were taken.
+// Judge checks that whenever the engine decided to take a replica down, all other replicas in all clusters were ready at the
+// resourceVersions that it had read. It also checks that no cluster ever had more than one replica down. It returns the disrupted
+// replicas in order.
 func (r *Recorder) Judge(t testing.TB, entries []journal.Entry) []string {
 	t.Helper()
 	var order []string
@@ -199,22 +195,22 @@ func (r *Recorder) Judge(t testing.TB, entries []journal.Entry) []string {
 			t.Errorf("%s: %d replicas were down at once", cluster, worst)
 		}
 	}
-	return slices.Compact(order) // moving leadership away first is an intent of its own
+	return slices.Compact(order) // a leadership transfer journals a separate intent for the same replica
 }
 
-// bringsBack recognises what a remount intends while its replica is down: the StatefulSet that it has made anew gets its replicas again.
+// bringsBack reports whether e is the intent that a remount journals while its replica is down, to scale up the recreated StatefulSet.
 func (r *Recorder) bringsBack(e journal.Entry, target string) bool {
 	cluster, _, _ := strings.Cut(target, "/")
 	version, err := strconv.ParseUint(e.Seen[cluster]["pods"], 10, 64)
 	return e.Kind == "remount" && err == nil && slices.Contains(r.downAt(cluster, version, nil), target)
 }
 
-// takingKinds are the kinds of steps that take a replica down, out of the database, or end it for good.
+// takingKinds returns the kinds of steps that take a replica down, decommission it or delete it.
 func takingKinds() []string {
 	return []string{"partition", "replace", "restart", "remount", "remove", "shrink", "disk"}
 }
 
-// moveTarget is the replica that a step takes down, as in <cluster>/partition/<pod>.
+// moveTarget parses a step ID such as <cluster>/partition/<pod>, and returns cluster/pod.
 func moveTarget(step string) (string, bool) {
 	parts := strings.Split(step, "/")
 	if len(parts) != 3 || !slices.Contains(takingKinds(), parts[1]) {

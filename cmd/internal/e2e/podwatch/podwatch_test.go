@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// verdict is a test that keeps what it is told instead of failing.
+// verdict records errors instead of failing the test.
 type verdict struct {
 	testing.TB
 	said []string
@@ -20,7 +20,7 @@ func (v *verdict) Errorf(format string, args ...any) {
 	v.said = append(v.said, fmt.Sprintf(format, args...))
 }
 
-// intended is the engine's decision to take a replica down, made on these pictures.
+// intended returns the journal entry for a decision to take a replica down, based on these resourceVersions.
 func intended(step, use1, usw1 string) journal.Entry {
 	e := journal.Entry{Event: journal.StepIntended, Kind: strings.Split(step, "/")[1], Step: step, Seen: map[string]map[string]string{}}
 	for cluster, version := range map[string]string{"use1": use1, "usw1": usw1} {
@@ -40,7 +40,7 @@ func TestJudge(t *testing.T) {
 		use1, usw1 []Event
 		entries    []journal.Entry
 		order      []string
-		flaws      []string // what each tells of
+		flaws      []string // a substring of each error
 	}{
 		"one after the other": {
 			use1: slices.Concat(up, restart(10, "db-1"), restart(20, "db-0")), usw1: up,

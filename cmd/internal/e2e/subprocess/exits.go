@@ -8,8 +8,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// Exits is a command for scripts, `exits CODE command [args...]`: it runs the command and holds its
-// documented exit code.
+// Exits implements the testscript command `exits CODE command [args...]`, which runs the command and checks its exit code.
 func Exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE command [args...]")

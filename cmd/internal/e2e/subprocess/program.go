@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Program writes a shell script that can be run at once. Without the lock, a process that another test starts meanwhile
-// would hold the file open for a moment, and Linux runs no file that is open for writing.
+// Program writes a script that can be executed immediately. It holds ForkLock, because a process that another test forks meanwhile would
+// briefly inherit the open file, and Linux does not execute a file that is open for writing.
 func Program(t testing.TB, path, script string) {
 	t.Helper()
 	syscall.ForkLock.RLock()

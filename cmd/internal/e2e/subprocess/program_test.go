@@ -9,7 +9,6 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// Tests that start processes side by side do not keep each other's programs from running.
 func TestProgramRunsAtOnce(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

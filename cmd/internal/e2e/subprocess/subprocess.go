@@ -1,5 +1,4 @@
-// Package subprocess drives programs in end-to-end tests: it starts them, waits for what they say, and
-// tells how they ended.
+// Package subprocess runs programs in end-to-end tests, waits for their output and reports their exit codes. Start with Run and Start.
 package subprocess
 
 import (
@@ -19,16 +18,15 @@ import (
 	"github.com/creack/pty"
 )
 
-// patience bounds every wait for a program's words.
 const patience = 2 * time.Minute
 
-// Result is how one invocation ended.
+// Result is the output and exit code of a finished command.
 type Result struct {
 	Stdout, Stderr string
 	Code           int
 }
 
-// Run executes the command to its end. Only one that cannot be started fails the test.
+// Run runs the command to completion. It fails the test only if the command cannot be started.
 func Run(t testing.TB, cmd *exec.Cmd) Result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -41,8 +39,7 @@ func Run(t testing.TB, cmd *exec.Cmd) Result {
 	return Result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// Output executes the command and returns what it printed on standard output; the error of one that
-// fails has its standard error.
+// Output runs the command and returns its standard output. If the command fails, the error includes its standard error.
 func Output(cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
@@ -53,16 +50,16 @@ func Output(cmd *exec.Cmd) (string, error) {
 	return string(out), nil
 }
 
-// Process is one program under way; both its streams are gathered in one text.
+// Process is a running program, whose standard output and standard error go to one buffer.
 type Process struct {
 	cmd   *exec.Cmd
 	mu    sync.Mutex
 	text  bytes.Buffer
-	grown chan struct{} // closed and replaced when text grows
+	grown chan struct{} // closed and replaced on every write
 	ended chan struct{}
-	// terminal is the other end of the program's terminal, nil where it has none.
+	// terminal is the master side of the pseudo-terminal, or nil.
 	terminal *os.File
-	matched  int // how much of the text Next has gone past
+	matched  int // the end of the last match of WaitForNextMatch
 }
 
 func newProcess(cmd *exec.Cmd) *Process {
@@ -81,7 +78,7 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	return p
 }
 
-// OnTerminal runs the command on a terminal of its own, with somebody typing.
+// OnTerminal starts the command on a new pseudo-terminal and types input.
 func OnTerminal(t testing.TB, cmd *exec.Cmd, typed string) *Process {
 	t.Helper()
 	p := newProcess(cmd)
@@ -93,14 +90,14 @@ func OnTerminal(t testing.TB, cmd *exec.Cmd, typed string) *Process {
 	t.Cleanup(func() { _ = terminal.Close() })
 	p.Type(t, typed)
 	go func() {
-		_, _ = io.Copy(p, terminal) // ends with an error when the process does: a terminal without its end
+		_, _ = io.Copy(p, terminal) // reading the terminal fails once the process has exited
 		_ = cmd.Wait()
 		close(p.ended)
 	}()
 	return p
 }
 
-// Type types on the program's terminal; "\x03" interrupts it.
+// Type types text on the program's terminal. "\x03" interrupts the program.
 func (p *Process) Type(t testing.TB, text string) {
 	t.Helper()
 	if _, err := p.terminal.WriteString(text); err != nil {
@@ -108,7 +105,7 @@ func (p *Process) Type(t testing.TB, text string) {
 	}
 }
 
-// Resize gives the program's terminal another size.
+// Resize sets the size of the program's terminal.
 func (p *Process) Resize(t testing.TB, columns, rows uint16) {
 	t.Helper()
 	if err := pty.Setsize(p.terminal, &pty.Winsize{Rows: rows, Cols: columns}); err != nil {
@@ -116,7 +113,7 @@ func (p *Process) Resize(t testing.TB, columns, rows uint16) {
 	}
 }
 
-// Write gathers what the program says.
+// Write appends to the program's output.
 func (p *Process) Write(data []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,15 +123,14 @@ func (p *Process) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// Output is everything that it has said so far.
+// Output returns all output so far.
 func (p *Process) Output() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.text.String()
 }
 
-// WaitFor waits until the output after the first occurrence of begin holds a text. An empty begin means
-// all of it.
+// WaitFor waits until text appears after the first occurrence of begin. An empty begin selects all output.
 func (p *Process) WaitFor(t testing.TB, begin, text string) {
 	t.Helper()
 	p.until(t, text, func(said string) bool {
@@ -143,7 +139,7 @@ func (p *Process) WaitFor(t testing.TB, begin, text string) {
 	})
 }
 
-// Find waits until the output matches and returns the first group.
+// Find waits until the output matches pattern, and returns the first capture group.
 func (p *Process) Find(t testing.TB, pattern *regexp.Regexp) string {
 	t.Helper()
 	var match []string
@@ -154,7 +150,7 @@ func (p *Process) Find(t testing.TB, pattern *regexp.Regexp) string {
 	return match[1]
 }
 
-// Next waits until the output after the last match of Next matches, and returns the groups.
+// Next waits until pattern matches after the end of its previous match, and returns the submatches.
 func (p *Process) Next(t testing.TB, pattern *regexp.Regexp) []string {
 	t.Helper()
 	var match []int
@@ -197,10 +193,10 @@ func (p *Process) until(t testing.TB, what string, holds func(said string) bool)
 	}
 }
 
-// Wait waits for the end and gives the exit code.
+// Wait waits for the process to exit and returns its exit code.
 func (p *Process) Wait() int { <-p.ended; return p.cmd.ProcessState.ExitCode() }
 
-// Ended tells whether it has ended.
+// Ended reports whether the process has exited.
 func (p *Process) Ended() bool {
 	select {
 	case <-p.ended:
@@ -210,5 +206,5 @@ func (p *Process) Ended() bool {
 	}
 }
 
-// Signal sends it a signal.
+// Signal sends a signal to the process.
 func (p *Process) Signal(signal syscall.Signal) error { return p.cmd.Process.Signal(signal) }

@@ -28,7 +28,7 @@ func TestOutputOfAFailureHasItsStandardError(t *testing.T) {
 	}
 }
 
-// The program waits for a signal, so what is waited for was said while it ran.
+// The program runs until it gets a signal, so the output must have been read while it was running.
 func TestWaitForReadsWhileTheProgramRuns(t *testing.T) {
 	p := Start(t, shell(t,
 		`trap 'echo caught; exit 14' TERM; echo plan text; echo 'port 5300'; echo begun >&2; while :; do sleep 0.05; done`))
@@ -44,7 +44,6 @@ func TestWaitForReadsWhileTheProgramRuns(t *testing.T) {
 	}
 }
 
-// What is said right before the end is not lost to who waits for it.
 func TestWaitForFindsTheLastWords(t *testing.T) {
 	p := Start(t, shell(t, "echo last words"))
 	p.Wait()

@@ -1,7 +1,7 @@
 //go:build soak
 
-// Package variants has all of them tried.
+// Package variants enables all test variants in builds with the soak tag.
 package variants
 
-// All of them are tried.
+// All reports whether tests run every variant instead of a sample.
 const All = true

@@ -1,8 +1,8 @@
 //go:build !soak
 
-// Package variants tells the tests on real parts whether they try all variants of their stories, as `make soak-stories`
-// does with -tags soak. Files with that tag hold the stories that it alone tries.
+// Package variants tells the end-to-end tests, through All, whether to run every variant of their scenarios. `make soak-stories` does so
+// with -tags soak, which also builds the soak-only scenarios.
 package variants
 
-// All of them are tried.
+// All reports whether tests run every variant instead of a sample.
 const All = false

@@ -42,7 +42,7 @@ import (
 	"k8s.io/kubernetes/pkg/controller/volume/pvprotection"
 )
 
-// Periods are kube-controller-manager's own defaults.
+// The periods are the defaults of kube-controller-manager.
 const (
 	resync           = 12 * time.Hour
 	discoverEvery    = 30 * time.Second
@@ -55,21 +55,21 @@ const (
 	workers          = 5
 )
 
-// controllers is what all of them share.
+// controllers holds the clients and informers that all controllers share.
 type controllers struct {
 	config    *rest.Config
 	client    *kubernetes.Clientset
 	objects   metadata.Interface
 	informers informers.SharedInformerFactory
-	all       informerfactory.InformerFactory // of every resource, of those without a type the metadata
+	all       informerfactory.InformerFactory // metadata-only for untyped resources
 	mapper    *restmapper.DeferredDiscoveryRESTMapper
 	rootCA    []byte
 	nodeGrace time.Duration
-	started   chan struct{} // closed once the informers run
+	started   chan struct{} // closed once the informers have started
 }
 
-// newControllersCommand is kube-controller-manager with fewer controllers. It takes that one's flags, and heeds
-// those that make a difference to what it runs.
+// newControllersCommand returns a kube-controller-manager with fewer controllers. It accepts all upstream flags, and ignores those that
+// do not affect its controllers.
 func newControllersCommand() *cobra.Command {
 	var kubeconfig, rootCA string
 	var nodeGrace time.Duration
@@ -87,7 +87,7 @@ func newControllersCommand() *cobra.Command {
 	return command
 }
 
-// runControllers runs until ctx ends.
+// runControllers runs all controllers until ctx is done.
 func runControllers(ctx context.Context, kubeconfig, rootCAFile string, nodeGrace time.Duration) error {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
@@ -129,7 +129,7 @@ func runControllers(ctx context.Context, kubeconfig, rootCAFile string, nodeGrac
 	return nil
 }
 
-// startWorkloads runs what makes pods, and what tells where they are.
+// startWorkloads starts the StatefulSet, ReplicaSet, Deployment and EndpointSlice controllers.
 func (c *controllers) startWorkloads(ctx context.Context) error {
 	core, apps := c.informers.Core().V1(), c.informers.Apps().V1()
 	go statefulset.NewStatefulSetController(ctx, core.Pods(), apps.StatefulSets(), core.PersistentVolumeClaims(),
@@ -145,7 +145,7 @@ func (c *controllers) startWorkloads(ctx context.Context) error {
 	return nil
 }
 
-// startPolicies runs what keeps the status of PodDisruptionBudgets.
+// startPolicies starts the controller that updates the status of PodDisruptionBudgets.
 func (c *controllers) startPolicies(ctx context.Context) error {
 	scales, err := scale.NewForConfig(c.config, c.mapper, dynamic.LegacyAPIPathResolverFunc,
 		scale.NewDiscoveryScaleKindResolver(c.client.Discovery()))
@@ -158,7 +158,7 @@ func (c *controllers) startPolicies(ctx context.Context) error {
 	return nil
 }
 
-// startVolumes runs what binds claims to volumes, which the sandbox's player provisions.
+// startVolumes starts the PV binder and the PVC and PV protection controllers. The simulator provisions the PVs.
 func (c *controllers) startVolumes(ctx context.Context) error {
 	core, log := c.informers.Core().V1(), klog.FromContext(ctx)
 	binder, err := persistentvolume.NewController(ctx, persistentvolume.ControllerParameters{
@@ -184,7 +184,7 @@ func (c *controllers) startVolumes(ctx context.Context) error {
 	return nil
 }
 
-// startNamespaces runs what fills a new namespace and empties a deleted one.
+// startNamespaces starts the namespace and ServiceAccount controllers, and the root CA publisher.
 func (c *controllers) startNamespaces(ctx context.Context) error {
 	core := c.informers.Core().V1()
 	accounts, err := serviceaccount.NewServiceAccountsController(klog.FromContext(ctx), core.ServiceAccounts(), core.Namespaces(), c.client,
@@ -203,7 +203,7 @@ func (c *controllers) startNamespaces(ctx context.Context) error {
 	return nil
 }
 
-// startNodes runs what taints nodes that are not ready, at kube-controller-manager's default rates.
+// startNodes starts the controller that taints unready nodes, with the default eviction rates.
 func (c *controllers) startNodes(ctx context.Context) error {
 	core := c.informers.Core().V1()
 	nodes, err := nodelifecycle.NewNodeLifecycleController(ctx, c.informers.Coordination().V1().Leases(), core.Pods(), core.Nodes(),
@@ -215,7 +215,6 @@ func (c *controllers) startNodes(ctx context.Context) error {
 	return nil
 }
 
-// startGarbageCollector runs what deletes objects whose owners are gone.
 func (c *controllers) startGarbageCollector(ctx context.Context) error {
 	var mapper meta.ResettableRESTMapper = c.mapper
 	ignored := map[schema.GroupResource]struct{}{}

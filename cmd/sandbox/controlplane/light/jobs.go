@@ -16,13 +16,14 @@ import (
 	quota "k8s.io/kubernetes/pkg/quota/v1/install"
 )
 
-// quotaResync is kube-controller-manager's own default.
+// quotaResync is the default of kube-controller-manager.
 const quotaResync = 5 * time.Minute
 
-// startJobs runs Jobs, also at set times, and removes those that have ended. A drill of quorate is mended by that.
+// startJobs starts the Job, CronJob and TTL-after-finished controllers. quorate relies on them to revert a drill.
 func (c *controllers) startJobs(ctx context.Context) error {
 	batch := c.informers.Batch().V1()
-	jobs, err := job.NewController(ctx, c.client, c.informers.Core().V1().Pods(), batch.Jobs(), nil, nil) // no gate asks for workloads
+	// No enabled feature gate needs the Workload informers.
+	jobs, err := job.NewController(ctx, c.client, c.informers.Core().V1().Pods(), batch.Jobs(), nil, nil)
 	if err != nil {
 		return fmt.Errorf("make the controller of Jobs: %w", err)
 	}
@@ -36,7 +37,8 @@ func (c *controllers) startJobs(ctx context.Context) error {
 	return nil
 }
 
-// startQuotas runs what counts for ResourceQuotas. The API server holds none that was not counted for.
+// startQuotas starts the controller that computes quota usage. The API server does not enforce a ResourceQuota until its usage has been
+// computed.
 func (c *controllers) startQuotas(ctx context.Context) error {
 	discover := c.client.Discovery().ServerPreferredNamespacedResources
 	rules, err := quota.NewQuotaConfigurationForControllers(generic.ListerFuncForResourceFunc(c.informers.ForResource), c.informers)

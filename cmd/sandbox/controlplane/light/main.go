@@ -1,9 +1,11 @@
 //go:build controlplane
 
-// Command light is what the demo needs of Kubernetes, in one file: it is etcd, kube-apiserver, kube-scheduler or
-// kube-controller-manager, whichever name it is called by. The first two are whole. The last runs the controllers of
-// controllers.go alone, and scheduler.go is a small scheduler: the others, and what runs on nodes, are a third of what
-// the whole control plane takes to compile. What is compiled for it serves the whole as well.
+// Command light is a multi-call binary with the parts of Kubernetes that the demo needs. Depending on the name by which it is invoked, it
+// runs the complete etcd or kube-apiserver, a kube-controller-manager with only the controllers in controllers.go, or the minimal
+// kube-scheduler in scheduler.go.
+//
+// The omitted controllers and node components account for a third of the full control plane's compile time. A later full build reuses the
+// packages compiled for this one.
 package main
 
 import (

@@ -24,21 +24,21 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/controlplane/placement"
 )
 
-// selectedNode is how a scheduler tells a provisioner where a volume is wanted.
+// selectedNode is the PVC annotation that tells a provisioner which node needs the volume.
 const selectedNode = "volume.kubernetes.io/selected-node"
 
-// rescheduleEvery is how soon pods that found no node are looked at again when nothing changes.
+// rescheduleEvery is how often unschedulable pods are retried when nothing changes.
 const rescheduleEvery = 5 * time.Second
 
-// scheduler gives pods their nodes, one after the other.
+// scheduler assigns pods to nodes sequentially.
 type scheduler struct {
 	client    *kubernetes.Clientset
 	informers informers.SharedInformerFactory
-	changed   chan struct{}        // something that a choice depends on did
-	chosen    map[types.UID]string // nodes of pods that the informer has seen on none yet
+	changed   chan struct{}        // signals a change to a pod, node, PVC or PV
+	chosen    map[types.UID]string // assignments that the informer has not observed yet
 }
 
-// newSchedulerCommand is kube-scheduler in small: package placement says what it heeds.
+// newSchedulerCommand returns a minimal kube-scheduler. Package placement lists the constraints that it supports.
 func newSchedulerCommand() *cobra.Command {
 	var kubeconfig string
 	command := &cobra.Command{
@@ -66,13 +66,13 @@ func newSchedulerCommand() *cobra.Command {
 	return command
 }
 
-// run schedules until ctx ends.
+// run schedules pods until ctx is done.
 func (s *scheduler) run(ctx context.Context) error {
 	core := s.informers.Core().V1()
 	notice := func(any) {
 		select {
 		case s.changed <- struct{}{}:
-		default: // it is known already
+		default: // A notification is already pending.
 		}
 	}
 	watched := []cache.SharedIndexInformer{
@@ -103,7 +103,6 @@ func (s *scheduler) run(ctx context.Context) error {
 	}
 }
 
-// scheduleAll looks at every pod that has no node.
 func (s *scheduler) scheduleAll(ctx context.Context) error {
 	core := s.informers.Core().V1()
 	nodes, err := core.Nodes().Lister().List(labels.Everything())
@@ -142,14 +141,14 @@ func (s *scheduler) scheduleAll(ctx context.Context) error {
 	return errors.Join(problems...)
 }
 
-// on is a pod as it will be once the node has it.
+// on returns a copy of the pod that is assigned to node.
 func on(pod *corev1.Pod, node string) *corev1.Pod {
 	pod = pod.DeepCopy()
 	pod.Spec.NodeName = node
 	return pod
 }
 
-// schedule chooses a node for the pod, asks for volumes there, and once they are bound binds the pod.
+// schedule selects a node, requests PVs on it, and binds the pod once its PVCs are bound.
 func (s *scheduler) schedule(ctx context.Context, cluster placement.Cluster, pod *corev1.Pod) error {
 	volumes, unbound, err := s.volumes(pod)
 	if err != nil {
@@ -163,21 +162,21 @@ func (s *scheduler) schedule(ctx context.Context, cluster placement.Cluster, pod
 		s.chosen[pod.UID] = node
 	}
 	if len(unbound) > 0 {
-		return s.claim(ctx, unbound, node) // they will change
+		return s.claim(ctx, unbound, node) // Binding the PVCs triggers another pass.
 	}
 	binding := &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 		Target:     corev1.ObjectReference{Kind: "Node", Name: node},
 	}
 	err = s.client.CoreV1().Pods(pod.Namespace).Bind(ctx, binding, metav1.CreateOptions{})
-	if err != nil && !apierrors.IsConflict(err) { // a conflict is a binding that the informer has not seen yet
+	if err != nil && !apierrors.IsConflict(err) { // A conflict means that the informer has not seen an earlier binding yet.
 		delete(s.chosen, pod.UID)
 		return fmt.Errorf("bind it to %s: %w", node, err)
 	}
 	return nil
 }
 
-// claim asks for volumes on a node.
+// claim annotates the PVCs with the selected node.
 func (s *scheduler) claim(ctx context.Context, claims []*corev1.PersistentVolumeClaim, node string) error {
 	for _, claim := range claims {
 		if claim.Annotations[selectedNode] != "" {
@@ -193,7 +192,6 @@ func (s *scheduler) claim(ctx context.Context, claims []*corev1.PersistentVolume
 	return nil
 }
 
-// volumes gives those of the pod's claims that are bound, and the claims that are not.
 func (s *scheduler) volumes(pod *corev1.Pod) ([]*corev1.PersistentVolume, []*corev1.PersistentVolumeClaim, error) {
 	core := s.informers.Core().V1()
 	var volumes []*corev1.PersistentVolume
@@ -219,7 +217,7 @@ func (s *scheduler) volumes(pod *corev1.Pod) ([]*corev1.PersistentVolume, []*cor
 	return volumes, unbound, nil
 }
 
-// report says in the pod's status why it has no node, once for each reason.
+// report sets the pod's PodScheduled condition to False, unless it already has the same message.
 func (s *scheduler) report(ctx context.Context, pod *corev1.Pod, reason error) error {
 	said := corev1.PodCondition{
 		Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,

@@ -1,7 +1,6 @@
-// Package placement chooses the node of a pod for the demo, whose control plane has no kube-scheduler: that one takes a
-// twentieth of the time in which the demo is built. It heeds what pods of databases ask for: taints, node selectors
-// and affinity, the zones of volumes, and anti-affinity. Spread constraints it meets by where it begins, and how much
-// a node has left it does not count.
+// Package placement selects nodes for pods in the light control plane, which omits kube-scheduler to save 5% of the build time. It
+// supports taints, node selectors, node affinity, PV zones and pod anti-affinity. It approximates topology spread constraints by
+// preferring the least-used zone, and ignores node capacity. Start with Cluster.SelectNode.
 package placement
 
 import (
@@ -20,14 +19,14 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// Cluster is what a choice depends on.
+// Cluster is the cluster state from which a node is selected.
 type Cluster struct {
 	Nodes []*corev1.Node
-	Pods  []*corev1.Pod // those that have a node
+	Pods  []*corev1.Pod // scheduled pods only
 }
 
-// Choose gives the node for a pod whose bound volumes are these: among those that fit, one of the zone that has the
-// fewest pods of the same owner, and there the emptiest. The error says why no node fits, in kube-scheduler's words.
+// Choose returns a node for the pod, given its bound PVs. Among feasible nodes, it prefers the zone with the fewest pods of the same
+// controller, then the node with the fewest pods. If no node is feasible, the error uses kube-scheduler's wording.
 func (c Cluster) Choose(pod *corev1.Pod, volumes []*corev1.PersistentVolume) (string, error) {
 	var fitting []*corev1.Node
 	refused := map[string]int{}
@@ -54,7 +53,7 @@ func (c Cluster) Choose(pod *corev1.Pod, volumes []*corev1.PersistentVolume) (st
 	}).Name, nil
 }
 
-// refuses says why a node does not take the pod, or nothing.
+// refuses returns why the node cannot run the pod, or "" if it can.
 func (c Cluster) refuses(node *corev1.Node, pod *corev1.Pod, volumes []*corev1.PersistentVolume) string {
 	stops := func(taint *corev1.Taint) bool { return taint.Effect != corev1.TaintEffectPreferNoSchedule }
 	if taint, found := corev1helpers.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, stops,
@@ -75,7 +74,6 @@ func (c Cluster) refuses(node *corev1.Node, pod *corev1.Pod, volumes []*corev1.P
 	return ""
 }
 
-// keepsApart tells whether the pod may not be where one runs already.
 func (c Cluster) keepsApart(node *corev1.Node, pod *corev1.Pod) bool {
 	if pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAntiAffinity == nil {
 		return false
@@ -83,7 +81,7 @@ func (c Cluster) keepsApart(node *corev1.Node, pod *corev1.Pod) bool {
 	for _, term := range pod.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 		others, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
 		if err != nil {
-			return true // the API server takes no such selector
+			return true // The API server rejects invalid selectors.
 		}
 		for _, other := range c.Pods {
 			if other.Namespace == pod.Namespace && others.Matches(labels.Set(other.Labels)) &&
@@ -95,7 +93,7 @@ func (c Cluster) keepsApart(node *corev1.Node, pod *corev1.Pod) bool {
 	return false
 }
 
-// sameDomain tells whether a node and one that is named have the same value of a label.
+// sameDomain reports whether node and the named node have the same value for the label key.
 func (c Cluster) sameDomain(node *corev1.Node, name, key string) bool {
 	for _, other := range c.Nodes {
 		if other.Name == name {
@@ -105,7 +103,7 @@ func (c Cluster) sameDomain(node *corev1.Node, name, key string) bool {
 	return false
 }
 
-// kin counts, for each zone, the pods that have the same owner, and all pods of each node.
+// kin counts the pods with the same controller in each zone, and all pods on each node.
 func (c Cluster) kin(pod *corev1.Pod) (zones, nodes map[string]int) {
 	zones, nodes = map[string]int{}, map[string]int{}
 	zoneOf := map[string]string{}

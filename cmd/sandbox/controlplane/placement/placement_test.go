@@ -16,7 +16,7 @@ func node(name, zone string, taints ...corev1.Taint) *corev1.Node {
 	}
 }
 
-// replica is a pod of the database, which wants a node of its own; on names the node that it has.
+// replica returns a database pod with per-node anti-affinity, scheduled on nodeName.
 func replica(on string) *corev1.Pod {
 	database := map[string]string{"app": "database"}
 	return &corev1.Pod{
@@ -51,7 +51,7 @@ func TestChoose(t *testing.T) {
 		running []*corev1.Pod
 		pod     *corev1.Pod
 		volumes []*corev1.PersistentVolume
-		want    string // none if it fits nowhere
+		want    string // empty if the pod is unschedulable
 		because string
 	}{
 		"the first":                            {pod: replica(""), want: "a1"},

@@ -1,19 +1,18 @@
-// Package addresses plans the addresses of a sandbox with real containers. Pure arithmetic: who is in
-// the sandbox decides where it is, so that nothing but the block has to be remembered.
+// Package addresses computes the IP addresses of a sandbox with real containers. Every address is derived from the sandbox's CIDR block
+// and the index of a cluster or host, so only the block has to be stored. Start with [Plan].
 //
-// All of it comes from 198.18.0.0/15, which RFC 2544 (section C.2.2) and RFC 6890 set aside for
-// benchmarks of isolated networks, so it is never somebody's real network. Each sandbox has one of its eight /18
-// blocks; by the number of the /24 within the block:
+// All addresses are in 198.18.0.0/15, which RFC 2544 (section C.2.2) and RFC 6890 reserve for benchmarking, so they do not conflict with
+// real networks. Each sandbox uses one of its eight /18 blocks. The /24 subnets of a block are, by index:
 //
-//	0        hosts on the bridge: .1 the bridge (the machine itself),
-//	         .16·(c+1) the control plane of cluster c, .16·(c+1)+1+n its node n, .128+k outside place k
-//	1+c      service addresses of cluster c; .1 is its API server, .10 its DNS
-//	8+8c+n   pods of node n of cluster c; the /21 that holds them is the cluster's pod network
+//	0       hosts on the bridge: .1 is the bridge (this machine), .16·(c+1) the control plane
+//	        of cluster c, .16·(c+1)+1+n its node n, and .128+k client host k
+//	1+c     Service IPs of cluster c: .1 is the API server and .10 the cluster DNS
+//	8+8c+n  pods of node n of cluster c; the enclosing /21 is the cluster's pod CIDR
 //
-// So a sandbox has at most 7 clusters of 8 nodes, and the hosts of a cluster are one /28.
+// A sandbox therefore has at most 7 clusters of 8 nodes, and the hosts of a cluster form one /28.
 //
-// In a dual-stack sandbox every address but the machine's has a twin of IPv6, which holds it in its last four bytes:
-// 2001:db8::198.18.8.3 belongs to 198.18.8.3. The range 2001:db8::/32 is for documentation (RFC 3849) and routed nowhere.
+// In a dual-stack sandbox, every IPv4 address except this machine's is also embedded in an IPv6 address: 198.18.8.3 becomes
+// 2001:db8::198.18.8.3. 2001:db8::/32 is reserved for documentation (RFC 3849) and is not routed.
 package addresses
 
 import (
@@ -21,10 +20,10 @@ import (
 	"net/netip"
 )
 
-// Limits of a block.
+// Capacity of one block.
 const (
 	MaxClusters = 7
-	MaxNodes    = 8 // of one cluster
+	MaxNodes    = 8 // per cluster
 	MaxOutside  = 100
 )
 
@@ -34,16 +33,16 @@ const (
 	firstOutside = 128
 )
 
-// Range holds every address that a sandbox ever uses.
+// Range returns the range that contains the blocks of all sandboxes.
 func Range() netip.Prefix { return netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18, 0, 0}), 15) }
 
-// Plan is one block and what lies where in it. The arguments of its methods must keep the limits above.
+// Plan is the address layout of one block. The indexes passed to its methods must be below the limits above.
 type Plan struct {
-	DualStack bool // places, pods and services have twins of IPv6
+	DualStack bool // hosts, pods and Services also have IPv6 addresses
 	block     netip.Prefix
 }
 
-// Plans lists the blocks that a sandbox can have.
+// Plans returns one plan for each block.
 func Plans() []Plan {
 	plans := make([]Plan, blocks)
 	for i := range plans {
@@ -54,7 +53,7 @@ func Plans() []Plan {
 	return plans
 }
 
-// Parse finds the plan of a block that was written down by Block.
+// Parse returns the plan whose CIDR is block.
 func Parse(block string) (Plan, error) {
 	for _, plan := range Plans() {
 		if plan.Block().String() == block {
@@ -64,10 +63,10 @@ func Parse(block string) (Plan, error) {
 	return Plan{}, fmt.Errorf("%q is not one of the eight /18 subnets of %s", block, Range())
 }
 
-// Block is the /18 that the plan is about.
+// Block returns the plan's /18 block.
 func (p Plan) Block() netip.Prefix { return p.block }
 
-// Addresses gives an address of the plan and, in a dual-stack sandbox, its twin.
+// Addresses returns the IPv4 address and, in a dual-stack sandbox, the corresponding IPv6 address.
 func (p Plan) Addresses(address netip.Addr) []netip.Addr {
 	if !p.DualStack {
 		return []netip.Addr{address}
@@ -78,7 +77,7 @@ func (p Plan) Addresses(address netip.Addr) []netip.Addr {
 	return []netip.Addr{address, netip.AddrFrom16(twin)}
 }
 
-// Networks gives a network of the plan and, in a dual-stack sandbox, that of its twins.
+// Networks returns the IPv4 CIDR and, in a dual-stack sandbox, the corresponding IPv6 CIDR. The template cluster.yaml calls it by name.
 func (p Plan) Networks(network netip.Prefix) []netip.Prefix {
 	var networks []netip.Prefix
 	for _, address := range p.Addresses(network.Addr()) {
@@ -87,7 +86,7 @@ func (p Plan) Networks(network netip.Prefix) []netip.Prefix {
 	return networks
 }
 
-// at gives an address by the number of its /24 in the block and its last byte.
+// at returns the address with the given last octet in the given /24 of the block.
 func (p Plan) at(subnet, last int) netip.Addr {
 	bytes := p.block.Addr().As4()
 	bytes[2] += byte(subnet)
@@ -95,39 +94,39 @@ func (p Plan) at(subnet, last int) netip.Addr {
 	return netip.AddrFrom4(bytes)
 }
 
-// Hosts is the network on the bridge.
+// Hosts returns the subnet of the bridge.
 func (p Plan) Hosts() netip.Prefix { return netip.PrefixFrom(p.at(0, 0), 24) }
 
-// Bridge is the machine's own address.
+// Bridge returns this machine's address on the bridge.
 func (p Plan) Bridge() netip.Addr { return p.at(0, 1) }
 
-// ControlPlane is where the API server of the cluster answers.
+// ControlPlane returns the address of the cluster's API server.
 func (p Plan) ControlPlane(cluster int) netip.Addr { return p.at(0, 16*(cluster+1)) }
 
-// Node is the host address of a node.
+// Node returns a node's address on the bridge.
 func (p Plan) Node(cluster, node int) netip.Addr { return p.at(0, 16*(cluster+1)+1+node) }
 
-// HostsOf holds the control plane and the nodes of a cluster, and nobody else.
+// HostsOf returns the subnet that contains only the cluster's control plane and nodes.
 func (p Plan) HostsOf(cluster int) netip.Prefix {
 	return netip.PrefixFrom(p.ControlPlane(cluster), 28)
 }
 
-// Outside is the address of a place that belongs to no cluster.
+// Outside returns the address of a client host, which belongs to no cluster.
 func (p Plan) Outside(place int) netip.Addr { return p.at(0, firstOutside+place) }
 
-// Services is the range of a cluster's service addresses.
+// Services returns the range of the cluster's Service IPs.
 func (p Plan) Services(cluster int) netip.Prefix { return netip.PrefixFrom(p.at(1+cluster, 0), 24) }
 
-// APIService is the service address of a cluster's API server: the first of the range.
+// APIService returns the IP of the cluster's kubernetes Service.
 func (p Plan) APIService(cluster int) netip.Addr { return p.at(1+cluster, 1) }
 
-// DNS is the service address of a cluster's own DNS.
+// DNS returns the IP of the cluster's DNS Service.
 func (p Plan) DNS(cluster int) netip.Addr { return p.at(1+cluster, 10) }
 
-// Pods is the pod network of a cluster.
+// Pods returns the cluster's pod network.
 func (p Plan) Pods(cluster int) netip.Prefix { return netip.PrefixFrom(p.at(8+8*cluster, 0), 21) }
 
-// PodsOf is the part of the pod network that a node hands out.
+// PodsOf returns the part of the pod network that is assigned to a node.
 func (p Plan) PodsOf(cluster, node int) netip.Prefix {
 	return netip.PrefixFrom(p.at(8+8*cluster+node, 0), 24)
 }

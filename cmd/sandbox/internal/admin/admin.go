@@ -1,5 +1,5 @@
-// Package admin is how the `sandbox db` commands and the tests talk to the player: a small JSON
-// protocol over loopback, with a token that only the owner of the sandbox's directory can read.
+// Package admin implements the simulator's admin API, which `sandbox db` and the tests use. It is JSON over HTTP on loopback,
+// authenticated with a token that only the owner of the sandbox's directory can read. Start with [Client] and [NewHandler].
 package admin
 
 import (
@@ -10,20 +10,19 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/pods"
 )
 
-// Paths of the protocol.
 const (
 	pathState    = "/v1/state"
 	pathSettings = "/v1/settings"
 )
 
-// Settings are how long things take; they can be changed while the sandbox runs.
+// Settings are the simulated delays. They can be changed while the sandbox is running.
 type Settings struct {
 	Default  pods.Delays            `json:"default"`
-	Clusters map[string]pods.Delays `json:"clusters"` // clusters that differ
+	Clusters map[string]pods.Delays `json:"clusters"` // per-cluster overrides
 	Database database.Settings      `json:"database"`
 }
 
-// DefaultSettings are quick, but slow enough for the order of things to show.
+// DefaultSettings returns delays that are short, but long enough to make the order of events observable.
 func DefaultSettings() Settings {
 	return Settings{
 		Default: pods.Delays{
@@ -35,7 +34,7 @@ func DefaultSettings() Settings {
 	}
 }
 
-// Of gives the delays of one cluster.
+// Of returns the cluster's delays, or the defaults if it has no override.
 func (s Settings) Of(cluster string) pods.Delays {
 	if delays, ok := s.Clusters[cluster]; ok {
 		return delays
@@ -43,9 +42,9 @@ func (s Settings) Of(cluster string) pods.Delays {
 	return s.Default
 }
 
-// Change is what `sandbox db set` asks for; what is nil stays. Durations are nanoseconds in JSON.
+// Change is the request of `sandbox db set`. Nil fields are left unchanged. Durations are encoded as nanoseconds.
 type Change struct {
-	Cluster            string         `json:"cluster,omitempty"` // empty means every cluster
+	Cluster            string         `json:"cluster,omitempty"` // empty means all clusters
 	StartDelay         *time.Duration `json:"start_delay_ns,omitempty"`
 	PullDelay          *time.Duration `json:"pull_delay_ns,omitempty"`
 	TerminationDelay   *time.Duration `json:"termination_delay_ns,omitempty"`
@@ -55,8 +54,7 @@ type Change struct {
 	HandOverFor        *time.Duration `json:"hand_over_for_ns,omitempty"`
 }
 
-// Apply gives the settings with the change made. A change for every cluster also changes those that
-// differ.
+// Apply returns the patched settings. A patch for all clusters also changes the per-cluster overrides.
 func (c Change) Apply(s Settings) Settings {
 	clusters := map[string]pods.Delays{}
 	maps.Copy(clusters, s.Clusters)
@@ -75,7 +73,6 @@ func (c Change) Apply(s Settings) Settings {
 	return s
 }
 
-// delays gives one cluster's delays with the change made.
 func (c Change) delays(d pods.Delays) pods.Delays {
 	set(&d.Start, c.StartDelay)
 	set(&d.Pull, c.PullDelay)
@@ -92,7 +89,7 @@ func set(target *time.Duration, value *time.Duration) {
 	}
 }
 
-// State is what `sandbox db state --output json` prints.
+// State is the output of `sandbox db state --output json`.
 type State struct {
 	FormatVersion string     `json:"format_version"`
 	Sandbox       string     `json:"sandbox"`
@@ -101,27 +98,27 @@ type State struct {
 	Databases     []Database `json:"databases"`
 }
 
-// Database is one played database.
+// Database describes one simulated database.
 type Database struct {
 	Number          int             `json:"number"`
 	ClusterID       string          `json:"cluster_id"` // empty until initialised
 	Initialised     bool            `json:"initialised"`
-	Forgotten       bool            `json:"forgotten"` // every disk is gone
+	Forgotten       bool            `json:"forgotten"` // all of its volumes have been deleted
 	Quorate         bool            `json:"quorate"`
 	UnderReplicated bool            `json:"under_replicated"`
 	InitsAccepted   int             `json:"inits_accepted"`
-	Inits           []database.Init `json:"inits"` // refused ones too
+	Inits           []database.Init `json:"inits"` // includes rejected attempts
 	Nodes           []Node          `json:"nodes"`
 }
 
-// Node is one disk of a database, with the pod that runs on it.
+// Node describes one database node: a volume and the pod that uses it.
 type Node struct {
-	NodeID     int        `json:"node_id"` // 0 until it has joined
+	NodeID     int        `json:"node_id"` // 0 until the node has joined
 	Cluster    string     `json:"cluster"`
 	Namespace  string     `json:"namespace"`
 	Pod        string     `json:"pod"`
-	PodUID     string     `json:"pod_uid"` // empty while no pod runs on the disk
-	PVC        string     `json:"pvc"`     // UID of the disk's first claim; empty once it is deleted
+	PodUID     string     `json:"pod_uid"` // empty while no pod uses the volume
+	PVC        string     `json:"pvc"`     // UID of the first PVC bound to the volume; empty after the volume is deleted
 	Address    string     `json:"address"`
 	Locality   string     `json:"locality"`
 	Build      string     `json:"build"`
@@ -132,7 +129,7 @@ type Node struct {
 	DownSince  *time.Time `json:"down_since,omitempty"`
 }
 
-// Describe gives the state of a world at a moment.
+// Describe returns a snapshot of the simulation at the given time.
 func Describe(sandbox string, settings Settings, world *database.World, now time.Time) State {
 	state := State{FormatVersion: "1.0", Sandbox: sandbox, Now: now, Settings: settings, Databases: []Database{}}
 	for _, d := range world.Databases {

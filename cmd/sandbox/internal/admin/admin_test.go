@@ -63,7 +63,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// recorder is a player that notes changes.
+// recorder records the patches that it receives.
 type recorder struct{ changes []Change }
 
 func (r *recorder) State() State { return State{Sandbox: "s", FormatVersion: "1.0"} }

@@ -15,21 +15,21 @@ import (
 	"time"
 )
 
-// Player is what the server answers for.
+// Player is the backend of the admin API.
 type Player interface {
-	// State gives what is played now.
+	// State returns the current simulated state.
 	State() State
-	// Change changes the settings and gives the new ones.
+	// Change applies the patch and returns the new settings.
 	Change(Change) (Settings, error)
 }
 
-// Host is where the player answers, for all of its ports.
+// Host is the IP on which the simulator opens all its ports.
 const Host = "127.0.0.1"
 
-// Address is where the player of a sandbox with that port answers.
+// Address returns the simulator's host:port for the given port.
 func Address(port int) string { return net.JoinHostPort(Host, strconv.Itoa(port)) }
 
-// NewHandler serves the protocol to callers that show the token.
+// NewHandler returns the admin API's handler, which requires the bearer token.
 func NewHandler(player Player, token string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+pathState, func(w http.ResponseWriter, _ *http.Request) { answer(w, player.State()) })
@@ -58,37 +58,37 @@ func NewHandler(player Player, token string) http.Handler {
 	})
 }
 
-// answer writes JSON; a caller that has gone is its own trouble.
+// answer ignores write errors, which mean that the client has disconnected.
 func answer(w http.ResponseWriter, document any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(document)
 }
 
-// Client talks to a player.
+// Client is a client of the admin API.
 type Client struct {
 	Port  int
 	Token string
 }
 
-// requestTimeout bounds one question to the player, which answers from memory.
+// requestTimeout is short because the simulator responds from memory.
 const requestTimeout = 5 * time.Second
 
-// Refused is the player's answer to a request that it does not take.
+// Refused is returned when the simulator rejects a request.
 type Refused struct {
-	Status int // of HTTP
+	Status int // HTTP status code
 	Why    string
 }
 
-// Error says why.
+// Error includes the simulator's message.
 func (e Refused) Error() string { return "the simulator rejected the request: " + e.Why }
 
-// State asks what is played.
+// State returns the current simulated state.
 func (c Client) State(ctx context.Context) (State, error) {
 	var state State
 	return state, c.call(ctx, http.MethodGet, pathState, nil, &state)
 }
 
-// Change changes settings and gives the new ones.
+// Change applies the patch and returns the new settings.
 func (c Client) Change(ctx context.Context, change Change) (Settings, error) {
 	body, err := json.Marshal(change)
 	if err != nil {
@@ -98,7 +98,6 @@ func (c Client) Change(ctx context.Context, change Change) (Settings, error) {
 	return settings, c.call(ctx, http.MethodPatch, pathSettings, body, &settings)
 }
 
-// call sends one request and decodes the answer.
 func (c Client) call(ctx context.Context, method, path string, body []byte, into any) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

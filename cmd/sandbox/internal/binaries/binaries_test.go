@@ -46,8 +46,8 @@ func TestTheKeyFollowsTheSources(t *testing.T) {
 	}
 }
 
-// compiler puts a program called go first in PATH that notes each call in calls and makes the files
-// it is asked for, or fails.
+// compiler puts a fake go command first in PATH. The command logs each call to the returned file, then creates the requested outputs or
+// fails.
 func compiler(t *testing.T, fails bool) (calls string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -68,7 +68,7 @@ func compiler(t *testing.T, fails bool) (calls string) {
 	return calls
 }
 
-// builds are the calls that compile something.
+// builds returns the logged calls, except those of `go list`.
 func builds(t *testing.T, calls string) []string {
 	t.Helper()
 	data, err := os.ReadFile(calls)
@@ -210,8 +210,6 @@ func TestEnsureContainersHasEverythingInOneDirectory(t *testing.T) {
 	}
 }
 
-// TestVersionsAreThoseOfTheModules holds the constants, which people read, against the module files,
-// which decide.
 func TestVersionsAreThoseOfTheModules(t *testing.T) {
 	pins := map[string]string{
 		"containerd":  "github.com/containerd/containerd/v2 " + ContainerdVersion,

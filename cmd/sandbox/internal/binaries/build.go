@@ -19,21 +19,20 @@ import (
 // step is one build command.
 type step struct {
 	what    string // what is built, and how long it usually takes
-	short   string // what a long build calls itself while it says how far it is; it is a `go build -v` of one package
+	short   string // enables progress reports; the command must be `go build -v` of one package
 	dir     string // relative to the temporary directory
 	env     []string
 	command []string
 }
 
-// Ensure gives the built binaries of the simulated runtime, building them first if they are missing.
-// Several callers at once are safe: one builds, the others wait. A build that fails or is killed leaves
-// nothing in the cache's place. Progress goes to narrate.
+// Ensure returns the binaries of the simulated runtime, and builds them if they are not cached. Concurrent calls are safe: one builds
+// while the others wait. A failed or killed build leaves no partial result under the final name.
 func Ensure(ctx context.Context, cache string, sources fs.FS, narrate io.Writer) (Set, error) {
 	return controlPlane().ensure(ctx, cache, sources, narrate)
 }
 
-// EnsureLight gives what the demo runs: the control plane with fewer controllers, which is built sooner. Where the
-// whole one was built already, that is it.
+// EnsureLight returns the light control plane, which has fewer controllers and builds faster. If the full control plane is already
+// cached, it returns that instead.
 func EnsureLight(ctx context.Context, cache string, sources fs.FS, narrate io.Writer) (Set, error) {
 	whole, err := controlPlane().locate(cache, sources)
 	if err != nil || whole.complete() {
@@ -42,7 +41,7 @@ func EnsureLight(ctx context.Context, cache string, sources fs.FS, narrate io.Wr
 	return light().ensure(ctx, cache, sources, narrate)
 }
 
-// EnsureContainers does what Ensure does for the containers runtime, whose set holds that of the simulated one.
+// EnsureContainers is like Ensure for the containers runtime. The result includes the binaries of the simulated runtime.
 func EnsureContainers(ctx context.Context, cache string, sources fs.FS, narrate io.Writer) (Set, error) {
 	base, err := Ensure(ctx, cache, sources, narrate)
 	if err != nil {
@@ -71,13 +70,13 @@ func (r recipe) ensure(ctx context.Context, cache string, sources fs.FS, narrate
 	return set, r.build(ctx, set, sources, narrate)
 }
 
-// complete tells whether the set was built: the directory appears in one rename.
+// complete only checks that the directory exists, because a build creates it with an atomic rename.
 func (s Set) complete() bool {
 	_, err := os.Stat(s.Dir)
 	return err == nil
 }
 
-// build makes the binaries beside their place and moves them there at the end.
+// build builds the binaries in a temporary directory, then renames it to set.Dir.
 func (r recipe) build(ctx context.Context, set Set, sources fs.FS, narrate io.Writer) error {
 	started := time.Now()
 	fmt.Fprintf(narrate, "sandbox: building %s into %s: %s on two cores the first time, less when Go's build cache is warm\n", r.what,
@@ -106,7 +105,7 @@ func (r recipe) build(ctx context.Context, set Set, sources fs.FS, narrate io.Wr
 	return nil
 }
 
-// writeSources lays out the modules that are built from, and makes out.
+// writeSources writes the recipe's sources to dir and creates the directory out.
 func (r recipe) writeSources(sources fs.FS, dir, out string) error {
 	if err := os.MkdirAll(out, 0o755); err != nil {
 		return fmt.Errorf("create the build directory: %w", err)
@@ -127,10 +126,10 @@ func (r recipe) writeSources(sources fs.FS, dir, out string) error {
 	return nil
 }
 
-// flags are for all builds: those with which `make` compiles, so that nothing that both need is compiled twice.
+// flags match the Makefile's flags, so that shared packages are compiled only once.
 const flags = "-buildvcs=false -trimpath -gcflags=all=" + noDebugger
 
-// watched keeps the caller's -toolexec, by which it learns what is compiled; with it the same comes out.
+// watched returns the caller's -toolexec flag, if any. Callers use it to trace compilation; it does not change the output.
 func watched(goflags string) string {
 	for flag := range strings.FieldsSeq(goflags) {
 		if strings.HasPrefix(flag, "-toolexec=") {
@@ -140,10 +139,10 @@ func watched(goflags string) string {
 	return ""
 }
 
-// few processors are kept busy by as many compilers.
+// few is the highest CPU count at which one single-threaded compiler per CPU keeps the machine busy.
 const few = 2
 
-// alone has each compiler use one processor, where there are few: together they then take a tenth less time.
+// alone limits each compiler to one CPU on small machines, which shortens the build by about 10%.
 func alone(processors int) []string {
 	if processors > few {
 		return nil
@@ -151,17 +150,16 @@ func alone(processors int) []string {
 	return []string{"GOMAXPROCS=1"}
 }
 
-// noDebugger leaves out what only a debugger needs.
 const noDebugger = "-dwarf=false"
 
-// interruptGrace is how long an interrupted build may take to clear away after itself.
+// interruptGrace is how long an interrupted build may take to clean up.
 const interruptGrace = 10 * time.Second
 
-// run executes the step below temp, says how far it is, and repeats the end of what it wrote in the error.
+// run executes the step under temp and reports its progress. On failure, the error includes the end of the output.
 func (s step) run(ctx context.Context, temp string, narrate io.Writer) error {
 	fmt.Fprintf(narrate, "sandbox: building %s\n", s.what)
 	cmd := exec.CommandContext(ctx, s.command[0], s.command[1:]...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // Go then removes its work directory, of hundreds of megabytes
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets Go remove its large work directory
 	cmd.WaitDelay = interruptGrace
 	cmd.Dir = filepath.Join(temp, s.dir)
 	cmd.Env = append(os.Environ(), append([]string{
@@ -179,7 +177,7 @@ func (s step) run(ctx context.Context, temp string, narrate io.Writer) error {
 	return nil
 }
 
-// tail keeps the last bytes written to it: enough of a compiler's output to see what went wrong.
+// tail keeps the last bytes written to it, which are enough to diagnose a failed build.
 type tail struct{ kept []byte }
 
 const tailBytes = 4096

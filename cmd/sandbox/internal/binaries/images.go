@@ -8,22 +8,22 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/images"
 )
 
-// Archive is a built image in a file.
+// Archive is a container image stored in a file.
 type Archive struct {
-	Ref  string // by which pods name it
-	Path string // of an OCI archive
+	Ref  string // the image reference that pods use
+	Path string // path of the OCI archive
 }
 
-// PauseImage holds the namespaces of every pod.
+// PauseImage is the image of the container that holds a pod's namespaces.
 const PauseImage = "quorate.test/pause:v1"
 
-// CoreDNSImage is the DNS server of the clusters.
+// CoreDNSImage is the image of the cluster DNS.
 const CoreDNSImage = "quorate.test/coredns:" + CoreDNSVersion
 
-// EtcdImage is laid out as the vendor's: two static binaries, and no shell.
+// EtcdImage returns the reference of an etcd image. Like the upstream image, it contains two static binaries and no shell.
 func EtcdImage(version string) string { return "quorate.test/etcd:" + version }
 
-// Images are those of a set for the containers runtime, in a fixed order.
+// Images lists the images of the containers runtime, in a fixed order.
 func (s Set) Images() []Archive {
 	all := []Archive{{PauseImage, s.imagePath("pause")}, {CoreDNSImage, s.imagePath("coredns")}}
 	for _, version := range EtcdVersions() {
@@ -34,7 +34,7 @@ func (s Set) Images() []Archive {
 
 func (s Set) imagePath(name string) string { return filepath.Join(s.Dir, "images", name+".tar") }
 
-// writeImages makes the images from the binaries of the set.
+// writeImages builds the images from the set's binaries.
 func writeImages(set Set) error {
 	if err := os.MkdirAll(filepath.Join(set.Dir, "images"), 0o755); err != nil {
 		return fmt.Errorf("create the image directory: %w", err)

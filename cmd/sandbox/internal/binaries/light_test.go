@@ -6,7 +6,6 @@ import (
 	"testing"
 )
 
-// The demo's control plane is worth having only as long as it has what its guides need, and is much sooner built than the whole.
 func TestTheDemoHasItsControllersAndIsLight(t *testing.T) {
 	packages := func(of string) string {
 		out, err := exec.Command("go", "list", "-deps", "-tags", "controlplane", "quorate.dev/quorate/cmd/sandbox/"+of).Output()
@@ -16,7 +15,7 @@ func TestTheDemoHasItsControllersAndIsLight(t *testing.T) {
 		return string(out)
 	}
 	light, whole := packages("controlplane/light"), packages("controlplane")
-	for _, controller := range []string{"job", "cronjob", "ttlafterfinished", "resourcequota"} { // of drills, probes and schedules
+	for _, controller := range []string{"job", "cronjob", "ttlafterfinished", "resourcequota"} { // needed by drills, probes and schedules
 		if !strings.Contains(light, "\nk8s.io/kubernetes/pkg/controller/"+controller+"\n") {
 			t.Errorf("controller %s is missing", controller)
 		}

@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// OlderKubernetes are the versions that a control plane can be built of besides KubernetesVersion, oldest first: one of a series.
-// Each is pinned, with everything it needs, by the module files of its series under components/.
+// OlderKubernetes lists the supported versions other than KubernetesVersion, oldest first, one per minor version. The module files in
+// components/ pin each version and its dependencies.
 func OlderKubernetes() []string { return []string{"v1.29.15", "v1.35.3"} }
 
-// FindOlder gives the older version that was asked for, as v1.35.3 or by its series, v1.35. It is empty for the newest one, and if
-// nothing was asked for.
+// FindOlder resolves a version such as v1.35 or v1.35.3 to one of OlderKubernetesVersions. It returns "" for the newest version or an
+// empty request.
 func FindOlder(asked string) (string, error) {
 	if slices.Contains([]string{"", KubernetesVersion, series(KubernetesVersion)}, asked) {
 		return "", nil
@@ -29,8 +29,7 @@ func FindOlder(asked string) (string, error) {
 		strings.Join(append(OlderKubernetes(), KubernetesVersion), ", "))
 }
 
-// EnsureOlder does what Ensure does for the control plane alone, of a version that FindOlder gave; an empty one is the
-// newest, with its tools.
+// EnsureOlder is like Ensure for a version returned by ResolveOlderVersion. For an older version, it builds only the control plane.
 func EnsureOlder(ctx context.Context, cache string, sources fs.FS, version string, narrate io.Writer) (Set, error) {
 	if version == "" {
 		return Ensure(ctx, cache, sources, narrate)
@@ -38,7 +37,7 @@ func EnsureOlder(ctx context.Context, cache string, sources fs.FS, version strin
 	return older(version).ensure(ctx, cache, sources, narrate)
 }
 
-// older is the control plane of a former version. Its modules build no tools and no kubelet: those of the newest version serve.
+// older builds no tools and no kubelet; those of the newest version are used instead.
 func older(version string) recipe {
 	module := "kubernetes-" + series(version)
 	return recipe{
@@ -55,8 +54,8 @@ func older(version string) recipe {
 	}
 }
 
-// olderStep builds one component, without the clouds' own code, of which there was a lot before 1.31. Nothing of
-// Kubernetes is shared with the newest version, so that all of it may be compiled for a short wait.
+// olderStep builds one component without the in-tree cloud providers, which were large before 1.31. It disables inlining in all k8s.io
+// packages to build faster, because none of them is shared with the newest version.
 func olderStep(out, module, version, name, source string) step {
 	command := append([]string{"go", "build", "-v", "-tags", "providerless"}, append(quickly(), "-gcflags=k8s.io/...=-l "+noDebugger)...)
 	return step{
@@ -65,10 +64,10 @@ func olderStep(out, module, version, name, source string) step {
 	}
 }
 
-// series is that of a version: v1.35 of v1.35.3.
+// series returns v1.35 for v1.35.3.
 func series(version string) string { return version[:strings.LastIndexByte(version, '.')] }
 
-// stamp are the linker's flags that have the components of Kubernetes say which version they are.
+// stamp returns the linker flags that set the version reported by Kubernetes components.
 func stamp(version string) string {
 	const variable = "-X k8s.io/component-base/version."
 	major, minor, _ := strings.Cut(strings.TrimPrefix(series(version), "v"), ".")

@@ -11,20 +11,19 @@ import (
 	"time"
 )
 
-// reportEvery is how often a build says how far it is.
 const reportEvery = 15 * time.Second
 
-// progress reads what `go build -v` writes: the name of each package that is compiled, on a line of its own. It says
-// how many there were now and then, and keeps the end of everything else, which is where a failure says why.
+// progress parses the output of `go build -v`, which prints one line per compiled package. It periodically reports the count, and keeps
+// the end of all other output for error messages.
 type progress struct {
 	tail
 	what     string
-	of       int // packages to compile; 0 if nobody knows
+	of       int // packages to compile; 0 if unknown
 	narrate  io.Writer
 	now      func() time.Time
 	compiled int
 	said     time.Time
-	rest     []byte // a line that is not whole yet
+	rest     []byte
 }
 
 // Write never fails.
@@ -45,7 +44,7 @@ func (p *progress) Write(data []byte) (int, error) {
 	}
 }
 
-// say tells how far the build is, unless it did lately.
+// say prints the package count at most once per progressReportInterval.
 func (p *progress) say() {
 	now := p.now()
 	if p.of == 0 || now.Sub(p.said) < reportEvery {
@@ -55,13 +54,13 @@ func (p *progress) say() {
 	fmt.Fprintf(p.narrate, "sandbox: building %s: %d of %d packages\n", p.what, min(p.compiled, p.of), p.of)
 }
 
-// String gives the end of what was written but names of packages.
+// String returns the end of the output, without the package names.
 func (p *progress) String() string {
 	return strings.TrimSpace(string(p.kept) + string(p.rest))
 }
 
-// toCompile counts the packages that a `go build` would compile: those that Go's build cache does not have. A failure is 0: the
-// build itself will say what is wrong.
+// toCompile counts the packages of a build that are not in Go's build cache. It returns 0 on failure, because the build itself reports
+// the error.
 func toCompile(ctx context.Context, build *exec.Cmd) int {
 	args := []string{"list", "-deps", "-f", "{{.Stale}}"}
 	for i, arg := range build.Args {

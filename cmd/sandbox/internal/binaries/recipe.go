@@ -8,23 +8,22 @@ import (
 	"strings"
 )
 
-// recipe is how a set of binaries is made.
+// recipe describes how to build a Set.
 type recipe struct {
-	name     string // of the directory, before the digest
-	what     string // is made, for people
-	duration string // it usually takes on two cores, for people
+	name     string // prefix of the cache directory's name
+	what     string // for messages
+	duration string // on two cores, for messages
 	sources  []string
 	versions []string
 	steps    func(out string) []step
-	// finish adds what no compiler makes.
+	// finish adds the files that are not compiled, such as symlinks and images.
 	finish func(out string) error
 }
 
-// linker drops symbols and debugging information; the flags are fixed, because other flags compile
-// everything again.
+// linker strip symbols and debugging information. They are fixed, because different flags would force a full rebuild.
 const linker = "-s -w"
 
-// controlPlane is what both runtimes need.
+// controlPlane builds the binaries that both runtimes need.
 func controlPlane() recipe {
 	return recipe{
 		name: KubernetesVersion, what: "the control plane and its tools", duration: "ten minutes or more",
@@ -35,7 +34,7 @@ func controlPlane() recipe {
 	}
 }
 
-// light is as much of the control plane as the demo needs.
+// light builds the subset of the control plane that the demo needs.
 func light() recipe {
 	return recipe{
 		name: "light-" + KubernetesVersion, what: "the control plane for the demo", duration: "about 9 minutes",
@@ -52,7 +51,7 @@ func light() recipe {
 	}
 }
 
-// nameComponents gives a multi-call binary the names that it answers to.
+// nameComponents links each component name to the multi-call binary.
 func nameComponents(out, binary string, names []string) error {
 	for _, name := range names {
 		if err := os.Symlink(binary, filepath.Join(out, name)); err != nil {
@@ -62,9 +61,8 @@ func nameComponents(out, binary string, names []string) error {
 	return nil
 }
 
-// quickly are flags that leave the compiler less to do, a tenth to a half in large packages: it inlines no calls. They
-// are for modules that nothing else here is built with, so that everything else is compiled once. Who waits for a
-// control plane gains more by it than the control plane loses.
+// quickly returns flags that disable inlining, which cuts the compile time of large packages by 10 to 50% and matters more than the
+// control plane's speed. They cover only modules that no other build uses, so that shared packages are compiled once.
 func quickly() []string {
 	var flags []string
 	for _, module := range []string{
@@ -75,7 +73,7 @@ func quickly() []string {
 	return flags
 }
 
-// kubernetesStep builds a multi-call binary of Kubernetes, with CGO off.
+// kubernetesStep builds a multi-call Kubernetes binary without cgo.
 func kubernetesStep(out, binary, source, what string, flags ...string) step {
 	command := append([]string{"go", "build", "-v", "-tags", "controlplane"}, flags...)
 	return step{
@@ -84,7 +82,6 @@ func kubernetesStep(out, binary, source, what string, flags ...string) step {
 	}
 }
 
-// controlPlaneSteps builds everything that tests run.
 func controlPlaneSteps(out string) []step {
 	return []step{
 		kubernetesStep(out, "controlplane", "./controlplane", "etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kubelet, "+
@@ -97,7 +94,7 @@ func controlPlaneSteps(out string) []step {
 	}
 }
 
-// containers is what real nodes need beside base, a set of the control plane.
+// containers builds what real nodes need in addition to base, the control plane's binaries.
 func containers(base Set) recipe {
 	modules := []string{"containerd", "runc", "cni", "coredns", "kube-router"}
 	for _, version := range EtcdVersions() {
@@ -119,7 +116,7 @@ func containers(base Set) recipe {
 	}
 }
 
-// etcdModule is the module of a version such as v3.6.16: etcd-v3.6.
+// etcdModule returns etcd-v3.6 for v3.6.16.
 func etcdModule(version string) string { return "etcd-" + series(version) }
 
 func containerSteps(out string) []step {
@@ -132,7 +129,7 @@ func containerSteps(out string) []step {
 				containerd+"containerd", containerd+"containerd-shim-runc-v2", containerd+"ctr"),
 		},
 		{
-			// Its start of a container is C code that runs before Go's.
+			// runc needs cgo: it enters a container's namespaces in C code, before the Go runtime starts.
 			what: "runc " + RuncVersion + " (15 seconds; needs a C compiler and libseccomp's headers, Debian package libseccomp-dev)",
 			dir:  moduleDir("runc"),
 			env:  []string{"CGO_ENABLED=1"}, command: compile(out, "seccomp", "github.com/opencontainers/runc"),
@@ -166,16 +163,16 @@ func containerSteps(out string) []step {
 	return steps
 }
 
-// compile builds packages into out, each under its own name.
+// compile returns the command that builds each package into the directory out.
 func compile(out, tags string, packages ...string) []string {
 	return append([]string{"go", "build", "-tags", tags, "-ldflags", linker, "-o", out + string(filepath.Separator)}, packages...)
 }
 
-// moduleDir is where a component's module file is laid out, relative to the temporary directory.
+// moduleDir returns a component's module directory, relative to the temporary directory.
 func moduleDir(component string) string { return filepath.Join("src", "components", component) }
 
-// laidOut is where a source file belongs: a component's files get a directory, and the names that Go wants, which the
-// repository cannot hold, since embedding stops at a go.mod. A program of its own is go.go there.
+// laidOut maps components/NAME.EXT to components/NAME/go.EXT, so a component's main program becomes go.go. The repository cannot use that
+// layout, because go:embed skips directories that contain a go.mod.
 func laidOut(name string) string {
 	dir, file := path.Split(name)
 	if dir != "components/" {
@@ -185,7 +182,7 @@ func laidOut(name string) string {
 	return dir + strings.TrimSuffix(file, extension) + "/go" + extension
 }
 
-// linkAll gives out every binary of base, so that one directory has all.
+// linkAll links every binary of base into out, so that one directory contains all binaries.
 func linkAll(base Set, out string) error {
 	entries, err := os.ReadDir(base.Dir)
 	if err != nil {

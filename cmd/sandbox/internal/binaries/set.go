@@ -1,7 +1,6 @@
-// Package binaries builds what a sandbox runs from Go modules, once, into a cache: the control
-// plane as one multi-call binary, and the kustomize that overlays are compared with; for the
-// containers runtime also containerd, runc, network plugins, and the images that have no registry
-// to come from.
+// Package binaries builds and caches the programs that a sandbox runs, all from Go modules: the control plane as one multi-call binary,
+// and the kustomize binary against which overlays are compared. For the containers runtime, it also builds containerd, runc, the network
+// plugins and the container images. Start with [Ensure]; build_recipes.go lists what is built.
 package binaries
 
 import (
@@ -14,8 +13,7 @@ import (
 	"slices"
 )
 
-// Versions of what is built. Those of the containers runtime are pinned, with everything they need,
-// by the module files under components/.
+// Component versions. The module files in components/ pin those of the containers runtime, with their dependencies.
 const (
 	KubernetesVersion = "v1.37.2"
 	KustomizeVersion  = "v5.5.0"
@@ -26,27 +24,25 @@ const (
 	KubeRouterVersion = "v2.1.0"
 )
 
-// EtcdVersions are those that there are images of: a release and the one before it, to upgrade from.
+// EtcdVersions lists the etcd versions that have an image: two consecutive releases, for upgrade tests.
 func EtcdVersions() []string { return []string{"v3.6.16", "v3.7.3"} }
 
-// components are the names the multi-call binary answers to.
 func components() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
 }
 
-// lightComponents are those of the demo.
 func lightComponents() []string { return components()[:4] }
 
 // Set is a directory of built binaries.
 type Set struct{ Dir string }
 
-// Path of one of: etcd, kube-apiserver, kube-controller-manager, kube-scheduler, and unless the set is for the demo
-// alone kubelet, kube-proxy, kubectl, kustomize; in a set for the containers runtime also of: containerd,
-// containerd-shim-runc-v2, ctr, runc, bridge, host-local, loopback, coredns, kube-router, pause.
+// Path returns the path of a binary. Every set has etcd, kube-apiserver, kube-controller-manager and kube-scheduler. The full set of the
+// newest version adds kubelet, kube-proxy, kubectl and kustomize. The containers runtime adds containerd, containerd-shim-runc-v2, ctr,
+// runc, bridge, host-local, loopback, coredns, kube-router and pause.
 func (s Set) Path(name string) string { return filepath.Join(s.Dir, name) }
 
-// locate gives the directory under cache that a recipe's binaries belong in, built or not. Its name
-// is a digest of the sources, the versions, the platform and the Go version.
+// locate returns the recipe's cache directory, which may not exist yet. Its name includes a digest of the sources, the versions, the
+// platform and the Go version.
 func (r recipe) locate(cache string, sources fs.FS) (Set, error) {
 	sum := sha256.New()
 	for _, name := range r.sources {
@@ -61,12 +57,12 @@ func (r recipe) locate(cache string, sources fs.FS) (Set, error) {
 	return Set{Dir: filepath.Join(cache, "bin", r.name+"-"+hex.EncodeToString(sum.Sum(nil))[:12])}, nil
 }
 
-// Locate gives the directory that the binaries of the simulated runtime belong in, built or not.
+// Locate returns the cache directory of the simulated runtime's binaries, which may not exist yet.
 func Locate(cache string, sources fs.FS) (Set, error) {
 	return controlPlane().locate(cache, sources)
 }
 
-// moduleFiles are the go.mod and go.sum of each component, by which it is pinned.
+// moduleFiles returns the paths of each component's go.mod and go.sum.
 func moduleFiles(components ...string) []string {
 	var files []string
 	for _, component := range components {

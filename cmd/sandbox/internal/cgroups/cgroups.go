@@ -1,8 +1,7 @@
 //go:build linux
 
-// Package cgroups makes and removes the cgroups that a sandbox's kubelets put their pods in: own
-// directories in every cgroup v1 hierarchy (https://docs.kernel.org/admin-guide/cgroup-v1/cgroups.html).
-// Nothing outside them is written.
+// Package cgroups creates and removes the cgroups in which a sandbox's kubelets run pods. It writes only to the sandboxes' own directory
+// in each cgroup v1 hierarchy (https://docs.kernel.org/admin-guide/cgroup-v1/cgroups.html). Start with [Create] and [Remove].
 package cgroups
 
 import (
@@ -20,21 +19,21 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// Root is the directory in each hierarchy that holds all sandboxes.
+// Root is the directory in each hierarchy that contains all sandboxes.
 const Root = "quorate-sandbox"
 
-// Path is a cgroup of a sandbox as the kubelet names it: from the root of the hierarchies.
+// Path returns a sandbox's cgroup path relative to the root of the hierarchies, as the kubelet expects it.
 func Path(sandbox string, more ...string) string {
 	return "/" + filepath.Join(append([]string{Root, sandbox}, more...)...)
 }
 
-// Hierarchy is one mounted hierarchy.
+// Hierarchy is a mounted cgroup hierarchy.
 type Hierarchy struct {
 	Dir         string
-	Controllers []string // of version 1, such as cpu; empty for a version 2 hierarchy
+	Controllers []string // v1 controllers, such as cpu; empty for cgroup v2
 }
 
-// Mounted lists the hierarchies of this machine, version 1 first.
+// Mounted lists this machine's hierarchies, v1 first.
 func Mounted() ([]Hierarchy, error) {
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
@@ -51,7 +50,7 @@ func Mounted() ([]Hierarchy, error) {
 	return append(one, two...), nil
 }
 
-// Make makes the cgroup at path in every version 1 hierarchy.
+// Make creates the cgroup at path in every v1 hierarchy.
 func Make(path string) error {
 	hierarchies, err := Mounted()
 	if err != nil {
@@ -68,22 +67,21 @@ func Make(path string) error {
 	return nil
 }
 
-// makeAttempts is how often make begins anew when a directory goes from under it.
 const makeAttempts = 1000
 
-// make makes the cgroup at path. Another sandbox that ends may take away Root, empty for a moment, between two
-// of its directories; then it begins anew.
+// make retries if a parent directory disappears: another sandbox that shuts down removes RootDirName while it is briefly empty.
 func (h Hierarchy) make(path string) error {
 	for range makeAttempts {
-		if err := h.makeOnce(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENODEV) { // of a file that was open then
+		// ENODEV: removed while a file was open
+		if err := h.makeOnce(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENODEV) {
 			return err
 		}
 	}
 	return h.makeOnce(path)
 }
 
-// makeOnce makes the directories one by one: a cpuset is born empty and takes no process before it is given
-// CPUs and memory (https://docs.kernel.org/admin-guide/cgroup-v1/cpusets.html).
+// makeOnce creates the directories one at a time, because a new cpuset accepts no processes until it is assigned CPUs and memory nodes
+// (https://docs.kernel.org/admin-guide/cgroup-v1/cpusets.html).
 func (h Hierarchy) makeOnce(path string) error {
 	dir := h.Dir
 	for part := range strings.SplitSeq(strings.Trim(path, "/"), "/") {
@@ -104,7 +102,7 @@ func (h Hierarchy) makeOnce(path string) error {
 	return nil
 }
 
-// inherit copies a setting from the parent unless the cgroup has one.
+// inherit copies a setting from the parent unless it is already set.
 func inherit(parent, dir, file string) error {
 	own, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil || strings.TrimSpace(string(own)) != "" {
@@ -117,12 +115,11 @@ func inherit(parent, dir, file string) error {
 	return os.WriteFile(filepath.Join(dir, file), value, 0)
 }
 
-// removePoll is how often a cgroup whose processes are just ending is tried again: the kernel tells
-// nobody when it is empty.
+// removePoll is needed because the kernel sends no notification when a cgroup becomes empty.
 const removePoll = 20 * time.Millisecond
 
-// Remove removes the cgroup at path and all below it from every hierarchy, whichever program made them, and the
-// directory of all sandboxes if this was the last. It waits for ending processes until ctx ends.
+// Remove removes the cgroup at path and all its descendants from every hierarchy, and RootDirName if no other sandbox uses it. It waits
+// for exiting processes until ctx is done.
 func Remove(ctx context.Context, path string) error {
 	hierarchies, err := Mounted()
 	if err != nil {
@@ -133,12 +130,11 @@ func Remove(ctx context.Context, path string) error {
 		if err := removeWaiting(ctx, dir); err != nil {
 			return fmt.Errorf("remove cgroup %s: %w", dir, err)
 		}
-		_ = os.Remove(filepath.Join(hierarchy.Dir, Root)) // fails while there are other sandboxes
+		_ = os.Remove(filepath.Join(hierarchy.Dir, Root)) // fails while other sandboxes exist
 	}
 	return nil
 }
 
-// removeWaiting removes a tree of cgroups, again while some are busy.
 func removeWaiting(ctx context.Context, dir string) error {
 	tick := time.NewTicker(removePoll)
 	defer tick.Stop()
@@ -155,7 +151,7 @@ func removeWaiting(ctx context.Context, dir string) error {
 	}
 }
 
-// removeTree removes directories from the bottom up; the files of a cgroup go with it.
+// removeTree removes directories depth-first. The kernel removes a cgroup's files with its directory.
 func removeTree(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

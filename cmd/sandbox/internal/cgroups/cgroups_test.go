@@ -18,7 +18,7 @@ func TestACpusetIsBornUsable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// What the kernel makes with a cgroup, a directory of a test has to be given.
+	// Create the files that the kernel would add to a new cgroup.
 	for _, dir := range []string{"a", "a/b"} {
 		if err := os.Mkdir(filepath.Join(root, dir), 0o700); err != nil {
 			t.Fatal(err)
@@ -82,7 +82,7 @@ func TestRemoveGoesFromTheBottomUp(t *testing.T) {
 }
 
 func TestRemoveGivesUpWithItsContext(t *testing.T) {
-	root := t.TempDir() // a file keeps it busy, as a process keeps a cgroup
+	root := t.TempDir() // a file blocks removal, as a process does in a cgroup
 	if err := os.WriteFile(filepath.Join(root, "x"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -141,8 +141,7 @@ func TestDownOfWhatIsNotThere(t *testing.T) {
 	}
 }
 
-// In sandboxes of former versions the components had their programs in the sandbox's directory, under names of which
-// some are used no more.
+// Previous versions kept the component binaries in the sandbox's directory, some under names that are no longer used.
 func TestDownEndsASandboxOfAFormerVersion(t *testing.T) {
 	m := testManager(t)
 	shell, err := exec.LookPath("sh")
@@ -183,7 +182,7 @@ func TestDownEndsASandboxOfAFormerVersion(t *testing.T) {
 	}
 }
 
-// What controllers made before a restart does not prove that they run now.
+// Objects created before a restart do not prove that the controllers are running.
 func TestControllersProveThatTheyWork(t *testing.T) {
 	published := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: rootCA, Namespace: metav1.NamespaceDefault}}
 	for name, works := range map[string]bool{"controllers": true, "none": false} {

@@ -1,5 +1,5 @@
-// Package clusters makes, stops, starts and removes the clusters of a sandbox with simulated nodes: their control
-// planes are processes on loopback, and the player (package kubelet) plays the nodes and everything on them.
+// Package clusters creates, stops, starts and removes the clusters of a sandbox with simulated nodes. Their control planes run as
+// processes on loopback, and the simulator ([kubelet.Run]) acts as their nodes. Start with [Manager.Up].
 package clusters
 
 import (
@@ -27,19 +27,16 @@ type Manager struct {
 	Binaries binaries.Set
 }
 
-// loopback is where everything of a sandbox with simulated nodes listens.
 const loopback = admin.Host
 
-// silence is how long a node may be silent before it counts as lost: long, because the player may be ended, and
-// machines that run sandboxes sleep.
+// silence is long because the simulator may be stopped, or the machine suspended.
 const silence = "1h"
 
-// server is where the cluster's API server answers.
 func server(cluster state.Cluster) string {
 	return fmt.Sprintf("https://%s:%d", loopback, cluster.Ports.APIServer)
 }
 
-// plane is what the command lines of a cluster's control plane follow from.
+// plane returns the configuration from which the components' command lines are generated.
 func (m Manager) plane(spec *state.Spec, cluster state.Cluster) (kubernetes.Plane, error) {
 	nodes, err := netip.ParsePrefix(cluster.NodeCIDR)
 	if err != nil {
@@ -52,11 +49,11 @@ func (m Manager) plane(spec *state.Spec, cluster state.Cluster) (kubernetes.Plan
 		Peer: fmt.Sprintf("http://%s:%d", loopback, cluster.Ports.EtcdPeer),
 		APIServer: []string{
 			"--bind-address=" + loopback, fmt.Sprintf("--secure-port=%d", cluster.Ports.APIServer),
-			// What the cluster's own endpoints say: loopback is not allowed there, and without a word the machine's route decides.
+			// The kubernetes Service's endpoint cannot be loopback, and the default depends on this machine's routes.
 			"--advertise-address=" + nodes.Addr().String(),
-			// Every node's ExternalIP is loopback, where the player answers; its InternalIP is played.
+			// Every node's ExternalIP is loopback, where the simulator listens. Its InternalIP is simulated.
 			"--kubelet-preferred-address-types=ExternalIP",
-			// It has a certificate and writes none. By this directory the process is known to be the cluster's (running).
+			// The API server writes nothing here. runningComponents uses this path to identify the process.
 			"--cert-dir=" + filepath.Join(m.Dir.Place(cluster.Name), "certificates"),
 			"--max-requests-inflight=0", "--max-mutating-requests-inflight=0", "--enable-priority-and-fairness=false",
 		},
@@ -68,12 +65,11 @@ func (m Manager) plane(spec *state.Spec, cluster state.Cluster) (kubernetes.Plan
 	}, nil
 }
 
-// prepare writes what the control plane reads, and makes its certificates and those of its kubelets, unless they
-// are there.
+// prepare writes the configuration files, and creates the control plane and kubelet certificates if they do not exist.
 func (m Manager) prepare(plane kubernetes.Plane) error {
 	local := []netip.Addr{netip.MustParseAddr(loopback)}
 	subjects := append(kubernetes.ControlPlaneSubjects(credentials.Subject{Addresses: local}),
-		// An account for each controller would have to be made before the controller begins.
+		// system:masters avoids having to create a ServiceAccount before each controller can start.
 		credentials.Subject{File: "controller-manager", User: "system:kube-controller-manager", Group: "system:masters"},
 		credentials.Subject{File: kubernetes.KubeletFile, User: "system:node:played", Group: "system:nodes", Addresses: local},
 	)
@@ -83,10 +79,9 @@ func (m Manager) prepare(plane kubernetes.Plane) error {
 	return plane.WriteFiles()
 }
 
-// logs is where the components of a cluster write.
 func (m Manager) logs(cluster string) string { return filepath.Join(m.Dir.Place(cluster), "logs") }
 
-// launch starts a component in a session of its own, so that it outlives this command and its terminal.
+// launch starts a process in its own session, so that it outlives this command and its terminal.
 func (m Manager) launch(cluster string, process kubernetes.Process) error {
 	if err := os.MkdirAll(m.logs(cluster), 0o700); err != nil {
 		return fmt.Errorf("create the log directory: %w", err)
@@ -102,11 +97,11 @@ func (m Manager) launch(cluster string, process kubernetes.Process) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", process.Name, err)
 	}
-	go func() { _ = cmd.Wait() }() // so that it is no zombie if it ends before this command
+	go func() { _ = cmd.Wait() }() // reaps the process if it exits before this command
 	return nil
 }
 
-// environment is the process's own without what would change how the control plane behaves.
+// environment returns this process's environment without the variables that would affect the control plane.
 func environment() []string {
 	var kept []string
 	for _, entry := range os.Environ() {
@@ -117,21 +112,18 @@ func environment() []string {
 	return kept
 }
 
-// running gives the processes of a cluster's control plane that are there.
 func (m Manager) running(cluster string) ([]processes.Process, error) {
 	return processes.Under(m.Dir.Place(cluster), kubernetes.ProcessNames()...)
 }
 
-// isWhole tells whether all components of a control plane are among the processes.
 func isWhole(running []processes.Process) bool {
 	return len(running) >= len(kubernetes.ProcessNames())
 }
 
-// reviveEvery is how long a component that ended is left alone before it is started again.
 const reviveEvery = 2 * time.Second
 
-// keep starts what does not run of a control plane, and starts again what gives up while the cluster comes up, as
-// on a busy machine. It ends with ctx, without an error. What needs the API server waits for serving to be closed.
+// keep starts missing components until ctx is done, and then returns nil. This restarts components that exit during startup, as can
+// happen on a busy machine. Components that need the API server start only after serving is closed.
 func (m Manager) keep(ctx context.Context, plane kubernetes.Plane, serving <-chan struct{}) error {
 	tick := time.NewTicker(reviveEvery)
 	defer tick.Stop()
@@ -141,7 +133,7 @@ func (m Manager) keep(ctx context.Context, plane kubernetes.Plane, serving <-cha
 		}
 		begun := serving
 		if isClosed(serving) {
-			begun = nil // seen already
+			begun = nil // do not wake up for it again
 		}
 		select {
 		case <-ctx.Done():
@@ -161,7 +153,7 @@ func isClosed(signal <-chan struct{}) bool {
 	}
 }
 
-// startMissing starts the components that do not run; those that need the API server only if it serves.
+// startMissing skips the components that need the API server unless serving is true.
 func (m Manager) startMissing(plane kubernetes.Plane, serving bool) error {
 	running, err := m.running(plane.Cluster)
 	if err != nil {

@@ -13,16 +13,15 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// requestTimeout bounds one request of `up`, `status` and `start`; client-go has no bound by default.
+// requestTimeout applies to each request of `up`, `status` and `start`. client-go has no default timeout.
 const requestTimeout = 10 * time.Second
 
-// kubeconfigOf gives a cluster's administrator access to it.
 func (m Manager) kubeconfigOf(cluster state.Cluster) (*clientcmdapi.Config, error) {
 	return credentials.Kubeconfig(m.Dir.Credentials(cluster.Name), kubernetes.AdminFile, cluster.Name, server(cluster))
 }
 
-// WriteKubeconfig merges the clusters into one self-contained file. It makes the credentials that are missing, so it
-// can be written before the clusters are up.
+// WriteKubeconfig writes one self-contained kubeconfig for all clusters. It creates missing credentials, so it can be called before the
+// clusters are up.
 func (m Manager) WriteKubeconfig(spec *state.Spec) error {
 	return MergeKubeconfigs(m.Dir, spec, func(name string) (*clientcmdapi.Config, error) {
 		cluster, err := spec.Cluster(name)
@@ -40,8 +39,8 @@ func (m Manager) WriteKubeconfig(spec *state.Spec) error {
 	})
 }
 
-// MergeKubeconfigs merges what configOf gives for each cluster into the sandbox's kubeconfig: each
-// context, cluster entry and user is named exactly as the cluster; the first cluster is the current context.
+// MergeKubeconfigs merges the kubeconfig of each cluster, from configOf, into the sandbox's kubeconfig. Each context, cluster entry and
+// user is named after its cluster. The first cluster is the current context.
 func MergeKubeconfigs(dir state.Dir, spec *state.Spec, configOf func(cluster string) (*clientcmdapi.Config, error)) error {
 	merged := clientcmdapi.NewConfig()
 	for _, cluster := range spec.Clusters {
@@ -65,7 +64,6 @@ func MergeKubeconfigs(dir state.Dir, spec *state.Spec, configOf func(cluster str
 	return state.WriteFile(dir.Kubeconfig(), data)
 }
 
-// client connects to one cluster.
 func (m Manager) client(cluster state.Cluster) (*client.Clientset, error) {
 	config, err := m.kubeconfigOf(cluster)
 	if err != nil {
@@ -74,7 +72,7 @@ func (m Manager) client(cluster state.Cluster) (*client.Clientset, error) {
 	return NewClient(cluster.Name, *config)
 }
 
-// NewClient connects to a cluster without client-go's own rate limit, which would slow its start.
+// NewClient returns a client without client-side rate limiting, which would slow down the cluster's startup.
 func NewClient(cluster string, from clientcmdapi.Config) (*client.Clientset, error) {
 	config, err := clientcmd.NewDefaultClientConfig(from, nil).ClientConfig()
 	if err != nil {

@@ -17,11 +17,10 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// endTimeout bounds the wait for killed processes to be gone.
 const endTimeout = 20 * time.Second
 
-// Up makes or starts every cluster of the sandbox, all at once, and leaves those alone that run.
-// One cluster's failure does not stop the others; all failures are reported.
+// Up creates or starts all clusters concurrently, and leaves running clusters unchanged. A failure in one cluster does not stop the
+// others; all failures are returned.
 func (m Manager) Up(ctx context.Context, spec *state.Spec, narrate io.Writer) error {
 	return EachCluster(spec.Clusters, func(cluster state.Cluster) error {
 		started := time.Now()
@@ -34,7 +33,7 @@ func (m Manager) Up(ctx context.Context, spec *state.Spec, narrate io.Writer) er
 	})
 }
 
-// EachCluster runs do for all clusters at once and gathers what failed, in the clusters' order.
+// EachCluster calls do for all clusters concurrently and returns the errors in cluster order.
 func EachCluster(clusters []state.Cluster, do func(state.Cluster) error) error {
 	failures := make([]error, len(clusters))
 	var group sync.WaitGroup
@@ -51,7 +50,7 @@ func EachCluster(clusters []state.Cluster, do func(state.Cluster) error) error {
 	return all.ErrorOrNil()
 }
 
-// ensure brings one cluster to the running state, whatever state it is in, and says what it did.
+// ensure brings a cluster from any state to running, and returns a description of the action taken.
 func (m Manager) ensure(ctx context.Context, spec *state.Spec, cluster state.Cluster) (string, error) {
 	did, err := m.begin(cluster.Name)
 	if err != nil {
@@ -72,7 +71,7 @@ func (m Manager) ensure(ctx context.Context, spec *state.Spec, cluster state.Clu
 	serving, kept := make(chan struct{}), make(chan error, 1)
 	go func() {
 		err := m.keep(ctx, plane, serving)
-		stop(err) // nothing else is worth waiting for
+		stop(err) // abort the waits below
 		kept <- err
 	}()
 	err = WaitServing(ctx, client, cluster.Name)
@@ -84,7 +83,6 @@ func (m Manager) ensure(ctx context.Context, spec *state.Spec, cluster state.Clu
 	return did, errors.Join(<-kept, err)
 }
 
-// begin says what is about to be done to a cluster.
 func (m Manager) begin(cluster string) (string, error) {
 	running, err := m.running(cluster)
 	switch {
@@ -98,7 +96,7 @@ func (m Manager) begin(cluster string) (string, error) {
 	return "already running; checked", nil
 }
 
-// Start starts a stopped cluster and waits until it serves and its nodes are Ready.
+// Start starts a stopped cluster and waits until its API server and nodes are ready.
 func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
 	if _, err := m.ensure(ctx, spec, cluster); err != nil {
 		return fmt.Errorf("start cluster %s: %w", cluster.Name, err)
@@ -106,8 +104,8 @@ func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Clus
 	return nil
 }
 
-// Stop ends the whole control plane of a cluster and keeps its data. What it played (pods, the
-// database's nodes) is not told: as when a real control plane fails, it runs on unobserved.
+// Stop kills a cluster's control plane and keeps its data. Its simulated pods and database nodes keep running, as they would after a real
+// control plane failure.
 func (m Manager) Stop(ctx context.Context, _ *state.Spec, cluster state.Cluster) error {
 	err := m.end(ctx, func() ([]processes.Process, error) { return m.running(cluster.Name) })
 	if err != nil {
@@ -116,8 +114,8 @@ func (m Manager) Stop(ctx context.Context, _ *state.Spec, cluster state.Cluster)
 	return nil
 }
 
-// Down ends every process that was started for the sandbox, also those nobody knows any more, and
-// removes its directory. A sandbox that is not there is no error.
+// Down kills all of the sandbox's processes, including orphaned ones, and removes its directory. It succeeds if the sandbox does not
+// exist.
 func (m Manager) Down(ctx context.Context) error {
 	if err := m.end(ctx, m.everything); err != nil {
 		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
@@ -128,8 +126,8 @@ func (m Manager) Down(ctx context.Context) error {
 	return nil
 }
 
-// everything are the processes that work for the sandbox: the components of its control planes, and whatever is called as
-// a program in the sandbox's directory: the player, and all components in sandboxes of former versions.
+// everything returns the control plane components and every process whose program path is in the sandbox's directory. The latter include
+// the simulator, and all components of sandboxes created by previous versions.
 func (m Manager) everything() ([]processes.Process, error) {
 	components, err := processes.Under(m.Dir.Path, kubernetes.ProcessNames()...)
 	if err != nil {
@@ -139,7 +137,7 @@ func (m Manager) everything() ([]processes.Process, error) {
 	return append(components, others...), err
 }
 
-// end kills the processes that find gives. The sandbox's lock is held: none of them is another command's.
+// end kills the processes that find returns. The caller holds the sandbox's lock, so no other command is using them.
 func (m Manager) end(ctx context.Context, find func() ([]processes.Process, error)) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, endTimeout, errors.New("processes are still running after SIGKILL"))
 	defer cancel()

@@ -19,17 +19,14 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// MarkName is the ConfigMap in kube-system by which quorate knows that a cluster is a sandbox; its
-// data names the sandbox and the cluster.
+// MarkName is the ConfigMap in kube-system that quorate uses to detect a sandbox. It contains the names of the sandbox and the cluster.
 const MarkName = "quorate-sandbox"
 
 const fieldManager = "quorate-sandbox"
 
-// readyPoll is how often a starting cluster is looked at.
 const readyPoll = 50 * time.Millisecond
 
-// provision makes the cluster's nodes, storage classes and mark, and waits until pods can run. It
-// changes nothing that is already right.
+// provision applies the cluster's initial objects and waits until pods can run. It is idempotent.
 func provision(ctx context.Context, client kubernetes.Interface, sandbox string, cluster state.Cluster) error {
 	objects, err := objectsOf(sandbox, cluster)
 	if err != nil {
@@ -46,7 +43,6 @@ func provision(ctx context.Context, client kubernetes.Interface, sandbox string,
 	return waitControllers(ctx, client, cluster.Name)
 }
 
-// objectsOf lists what every cluster of a sandbox holds from the start.
 func objectsOf(sandbox string, cluster state.Cluster) ([]runtime.Object, error) {
 	objects := []runtime.Object{
 		storageClass("standard", true),
@@ -76,7 +72,7 @@ func objectsOf(sandbox string, cluster state.Cluster) ([]runtime.Object, error) 
 	return objects, nil
 }
 
-// node describes one played node; the player fills in its status.
+// node returns a Node without status; the simulator sets the status.
 func node(cluster state.Cluster, zone string, n int, address netip.Addr) *corev1.Node {
 	name := fmt.Sprintf("%s-%s-%d", cluster.Name, zone, n)
 	return &corev1.Node{
@@ -93,11 +89,11 @@ func node(cluster state.Cluster, zone string, n int, address netip.Addr) *corev1
 			},
 			Annotations: map[string]string{state.NodeAddress: address.String()},
 		},
-		Spec: corev1.NodeSpec{PodCIDR: cluster.PodCIDR, PodCIDRs: []string{cluster.PodCIDR}}, // each hands out any address of the cluster
+		Spec: corev1.NodeSpec{PodCIDR: cluster.PodCIDR, PodCIDRs: []string{cluster.PodCIDR}}, // all nodes share the cluster's pod CIDR
 	}
 }
 
-// clusterDNS is the Service by which pods ask for names, where kubeadm has it: at the tenth address. Nothing is behind it.
+// clusterDNS returns the kube-dns Service at the tenth Service IP, as in kubeadm. It has no endpoints.
 func clusterDNS(cluster state.Cluster) (*corev1.Service, error) {
 	prefix, err := netip.ParsePrefix(cluster.ServiceCIDR)
 	if err != nil {
@@ -120,7 +116,7 @@ func clusterDNS(cluster state.Cluster) (*corev1.Service, error) {
 	}, nil
 }
 
-// storageClass describes a class whose claims the player provisions, in the zone of the pod's node.
+// storageClass returns a class whose volumes the simulator provisions in the zone of the pod's node.
 func storageClass(name string, isDefault bool) *storagev1.StorageClass {
 	class := &storagev1.StorageClass{
 		TypeMeta:             metav1.TypeMeta{APIVersion: "storage.k8s.io/v1", Kind: "StorageClass"},
@@ -128,7 +124,7 @@ func storageClass(name string, isDefault bool) *storagev1.StorageClass {
 		Provisioner:          state.Provisioner,
 		ReclaimPolicy:        new(corev1.PersistentVolumeReclaimDelete),
 		VolumeBindingMode:    new(storagev1.VolumeBindingWaitForFirstConsumer),
-		AllowVolumeExpansion: new(true), // the player resizes them, while they are mounted
+		AllowVolumeExpansion: new(true), // the simulator expands volumes online
 	}
 	if isDefault {
 		class.Annotations = map[string]string{"storageclass.kubernetes.io/is-default-class": "true"}
@@ -136,7 +132,6 @@ func storageClass(name string, isDefault bool) *storagev1.StorageClass {
 	return class
 }
 
-// apply writes one object by server-side apply.
 func apply(ctx context.Context, client kubernetes.Interface, object runtime.Object) error {
 	body, err := json.Marshal(object)
 	if err != nil {
@@ -162,7 +157,7 @@ func apply(ctx context.Context, client kubernetes.Interface, object runtime.Obje
 	return nil
 }
 
-// waitUsable waits until every node is Ready and untainted and pods in `default` can be admitted.
+// waitUsable waits until all nodes are ready and pods can be admitted to the default namespace.
 func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.Cluster) error {
 	missing := "a response from the API server"
 	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
@@ -190,11 +185,11 @@ func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.
 	return nil
 }
 
-// rootCA is the ConfigMap that the controller manager publishes into every namespace.
+// rootCA is the ConfigMap that kube-controller-manager publishes in every namespace.
 const rootCA = "kube-root-ca.crt"
 
-// waitControllers waits until the controller manager works: it has to make something again. What else there is may be from
-// before a restart, and it gives up if the API server is not healthy soon enough.
+// waitControllers deletes a ConfigMap and waits for kube-controller-manager to recreate it. Existing objects prove nothing: they may
+// predate a restart, and the controller manager exits if the API server does not become healthy in time.
 func waitControllers(ctx context.Context, client kubernetes.Interface, cluster string) error {
 	maps := client.CoreV1().ConfigMaps(metav1.NamespaceDefault)
 	if err := maps.Delete(ctx, rootCA, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
@@ -210,7 +205,7 @@ func waitControllers(ctx context.Context, client kubernetes.Interface, cluster s
 	return nil
 }
 
-// Usable tells whether pods can be put on the node.
+// Usable reports whether the node is Ready and has no not-ready or unreachable taint.
 func Usable(node *corev1.Node) bool {
 	for _, taint := range node.Spec.Taints {
 		if taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable {

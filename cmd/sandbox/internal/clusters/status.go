@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Health is what one cluster looks like now.
+// Health is the current state of one cluster.
 type Health struct {
 	Name       string   `json:"name"`
 	Region     string   `json:"region"`
@@ -22,30 +22,30 @@ type Health struct {
 	Server     string   `json:"server"`
 	NodesReady int      `json:"nodes_ready"`
 	Nodes      int      `json:"nodes"`
-	Components []string `json:"components"` // processes that run; with real containers, places
+	Components []string `json:"components"` // running processes; with real containers, running hosts
 	Places     []Place  `json:"places,omitempty"`
 }
 
-// Place is where a control plane or a node of a cluster with real containers runs.
+// Place describes an emulated host in a sandbox with real containers.
 type Place struct {
 	Name    string `json:"name"`
-	Zone    string `json:"zone,omitempty"` // of a node
+	Zone    string `json:"zone,omitempty"` // nodes only
 	Address string `json:"address"`
-	Pods    string `json:"pods,omitempty"` // of a node: the network of its pods
+	Pods    string `json:"pods,omitempty"` // nodes only
 	Runs    bool   `json:"runs"`
 }
 
 // States of a cluster.
 const (
-	Running = "running" // all components run and the API server answers
-	Stopped = "stopped" // no component runs
-	Broken  = "broken"  // something in between: `up` heals it
+	Running = "running" // all components are running and the API server responds
+	Stopped = "stopped" // no component is running
+	Broken  = "broken"  // any other state; `up` repairs it
 )
 
-// statusTimeout bounds the questions to one cluster.
+// statusTimeout applies to the queries of each cluster.
 const statusTimeout = 3 * time.Second
 
-// Health looks at every cluster, all at once. A cluster that does not answer is a state, no error.
+// Health reads all clusters concurrently. An unreachable cluster is reported in its status, not as an error.
 func (m Manager) Health(ctx context.Context, spec *state.Spec) ([]Health, error) {
 	all := make([]Health, len(spec.Clusters))
 	place := map[string]int{}
@@ -60,7 +60,6 @@ func (m Manager) Health(ctx context.Context, spec *state.Spec) ([]Health, error)
 	return all, err
 }
 
-// healthOf looks at one cluster.
 func (m Manager) healthOf(ctx context.Context, cluster state.Cluster) (Health, error) {
 	health := Health{
 		Name: cluster.Name, Region: cluster.Region, Zones: cluster.Zones, Components: []string{}, State: Stopped,
@@ -98,7 +97,7 @@ func (m Manager) healthOf(ctx context.Context, cluster state.Cluster) (Health, e
 	return health, nil
 }
 
-// WaitServing waits until the API server says that it is ready.
+// WaitServing polls /readyz until it succeeds.
 func WaitServing(ctx context.Context, client kubernetes.Interface, cluster string) error {
 	var last error
 	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {

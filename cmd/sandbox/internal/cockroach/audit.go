@@ -10,14 +10,14 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// The one table that drills write into.
+// Statements for the table to which drills write, the only simulated user table.
 var (
 	createAudit = regexp.MustCompile(`(?i)^create table if not exists defaultdb\.public\.quorate_drill \(n int8 primary key\)$`)
 	dropAudit   = regexp.MustCompile(`(?i)^drop table if exists defaultdb\.public\.quorate_drill$`)
 	useAudit    = regexp.MustCompile(`(?i)^(?:upsert into defaultdb\.public\.quorate_drill values \((\d+)\)|select n from defaultdb\.public\.quorate_drill)$`)
 )
 
-// audit plays that table. Rows are not nil where it was read.
+// audit returns non-nil rows only for a SELECT. It ignores statements for other tables.
 func audit(d *database.Database, statement string) (rows [][]string, changed bool, err error) {
 	use := useAudit.FindStringSubmatch(statement)
 	switch {

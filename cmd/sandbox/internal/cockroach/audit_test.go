@@ -2,7 +2,6 @@ package cockroach
 
 import "testing"
 
-// A drill's table holds what was written, and is gone once it is dropped.
 func TestAudit(t *testing.T) {
 	client := &Client{World: world(t, true), PodUID: "bank-0-uid", Now: now, NewID: newID}
 	const table = "defaultdb.public.quorate_drill"

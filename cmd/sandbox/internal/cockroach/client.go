@@ -1,6 +1,6 @@
-// Package cockroach answers the commands of the cockroach binary that an orchestrator runs in a pod,
-// from the simulated state: init, sql, node status, ls, decommission, recommission and drain, version. Output, wording and exit codes
-// follow CockroachDB (pkg/cli, pkg/cli/clierrorplus); what it does not play, it says.
+// Package cockroach simulates the cockroach CLI commands that an orchestrator runs in a pod: init, sql, version, and node status, ls,
+// decommission, recommission and drain. Output and exit codes follow CockroachDB (pkg/cli, pkg/cli/clierrorplus). Unsupported commands
+// fail with an error that says so. Start with [Client.Run].
 package cockroach
 
 import (
@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// Result is what a command leaves: two streams and an exit code.
+// Result is the output and exit code of a command.
 type Result struct {
 	Stdout string
 	Stderr string
@@ -30,25 +30,25 @@ type Result struct {
 // Client runs commands in one pod.
 type Client struct {
 	World   *database.World
-	PodUID  string // where the command runs: what localhost means
+	PodUID  string // the pod that localhost refers to
 	Now     time.Time
-	NewID   func() string // makes the id of a database that is initialised
-	Changed bool          // set if a command changed the world
-	// Nameless: no name server answers the pod.
+	NewID   func() string // generates the cluster ID for `cockroach init`
+	Changed bool          // set if a command modified the simulation
+	// Nameless means that the pod cannot reach any DNS server.
 	Nameless bool
-	// Meet has a command connect to a node under a name; nil: nobody has certificates.
+	// Meet authenticates a connection to a node at the given host name. If it is nil, no certificates exist.
 	Meet func(with Credentials, host string, to *database.Member) error
 
-	remarks string // what the command prints before its error
+	remarks string // printed before the command's error
 }
 
-// Credentials are how a command says who it is.
+// Credentials identify the client of a connection.
 type Credentials struct {
-	Dir  string // where the certificates are; empty: it connects without
+	Dir  string // empty for an insecure connection
 	User string
 }
 
-// options are the flags of all commands; each command defines those that it has.
+// options holds the flags of all commands. Each command registers only the flags that it supports.
 type options struct {
 	host, port, url, certs, format, user, db, wait string
 	insecure, ranges, stats, decom, all            bool
@@ -101,7 +101,7 @@ func (c *Client) Run(args []string) Result {
 	return Result{Stdout: out}
 }
 
-// failed words an error as the binary does.
+// failed formats an error as the real CLI does.
 func failed(args []string, err error) Result {
 	word := ""
 	for _, arg := range args {
@@ -118,7 +118,6 @@ func failed(args []string, err error) Result {
 	return Result{Stderr: fmt.Sprintf("ERROR: %v\nFailed running %q\n", err, word), Code: 1}
 }
 
-// parse reads the flags of a command.
 func parse(command string, args []string) (options, []string, error) {
 	var o options
 	flags := pflag.NewFlagSet(command, pflag.ContinueOnError)
@@ -160,7 +159,7 @@ func parse(command string, args []string) (options, []string, error) {
 	return o, flags.Args(), o.readURL()
 }
 
-// readURL takes the host from --url if that is how it was given.
+// readURL reads the host, database and TLS settings from --url, if it is set.
 func (o *options) readURL() error {
 	if o.url == "" {
 		return nil
@@ -177,7 +176,7 @@ func (o *options) readURL() error {
 	return nil
 }
 
-// dial finds the node that the command is for.
+// dial connects to the command's target node, including the TLS handshake.
 func (c *Client) dial(o options) (*database.Database, *database.Member, database.Reach, error) {
 	d, m, reach, err := c.find(o)
 	if err != nil || c.Meet == nil {
@@ -194,7 +193,6 @@ func (c *Client) dial(o options) (*database.Database, *database.Member, database
 	return d, m, reach, nil
 }
 
-// find finds the node at the command's address.
 func (c *Client) find(o options) (*database.Database, *database.Member, database.Reach, error) {
 	if !o.insecure && (o.certs == "" || c.Meet == nil) {
 		return nil, nil, 0, errors.New("problem using security settings: no certificates found; does certs dir exist?")
@@ -215,7 +213,7 @@ func (c *Client) find(o options) (*database.Database, *database.Member, database
 	return d, m, reach, dialError(reach, host, port, ip)
 }
 
-// splitHost reads --host HOST[:PORT] and --port.
+// splitHost combines --host HOST[:PORT] and --port.
 func splitHost(o options) (host, port string) {
 	host, port = o.host, "26257"
 	if o.port != "" {
@@ -227,7 +225,7 @@ func splitHost(o options) (host, port string) {
 	return host, port
 }
 
-// dialError is what the binary says of a host that it cannot reach.
+// dialError returns the real CLI's error for a failed connection, or nil if it succeeded.
 func dialError(reach database.Reach, host, port, ip string) error {
 	switch reach {
 	case database.NoSuchHost:
@@ -246,7 +244,7 @@ func cannotDial(cause string) error {
 		"If the server is running, check --host client-side and --advertise server-side.\n\n%s", cause)
 }
 
-// dialSQL finds a node that answers SQL.
+// dialSQL is like dial, but fails unless the node serves SQL.
 func (c *Client) dialSQL(o options) (*database.Database, *database.Member, error) {
 	d, m, reach, err := c.dial(o)
 	switch {
@@ -262,7 +260,7 @@ func (c *Client) dialSQL(o options) (*database.Database, *database.Member, error
 	return d, m, nil
 }
 
-// init is `cockroach init`.
+// init implements `cockroach init`.
 func (c *Client) init(o options, _ []string) (string, error) {
 	_, m, _, err := c.dial(o)
 	if err == nil {
@@ -279,7 +277,7 @@ func (c *Client) init(o options, _ []string) (string, error) {
 	return "Cluster successfully initialized\n", nil
 }
 
-// version is `cockroach version`.
+// version implements `cockroach version`.
 func (c *Client) version(options, []string) (string, error) {
 	_, m, _ := c.World.DialPod(c.PodUID, c.Now)
 	if m == nil {

@@ -14,7 +14,7 @@ const clusterID = "11111111-2222-3333-4444-555555555555"
 
 func newID() string { return clusterID }
 
-// world has three replicas: two run, the third has stopped; initialised or not.
+// world returns a database with two running nodes and one stopped node.
 func world(t *testing.T, initialised bool) *database.World {
 	t.Helper()
 	w := &database.World{Settings: database.Settings{UnderReplicatedFor: time.Second, DeadAfter: 5 * time.Minute}}
@@ -41,7 +41,7 @@ func TestCommands(t *testing.T) {
 	const host = "--host=bank-0.use1.bank.example.com"
 	id := []string{"sql", "--insecure", host, "--format=csv", "--execute=SELECT crdb_internal.cluster_id()"}
 	tests := map[string]struct {
-		fresh bool // the database is not initialised
+		fresh bool
 		args  []string
 		want  Result
 	}{
@@ -189,7 +189,8 @@ func TestOnlyInitChangesTheWorld(t *testing.T) {
 	}
 }
 
-// An upgrade is finalized by itself, or by a statement where that is switched off; under this licence never without telemetry.
+// An upgrade is finalized automatically, or by a statement if auto-upgrade is disabled. The simulated licence requires telemetry for
+// both.
 func TestFinalization(t *testing.T) {
 	w := world(t, true)
 	client := &Client{World: w, PodUID: "bank-0-uid", Now: now, NewID: newID}

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// named finds the nodes that a command is about, as the node that it asks sees them.
+// named connects to the gateway node and returns its view of the database, and the nodes with the given IDs.
 func (c *Client) named(o options, ids []string) (database.View, []*database.Member, error) {
 	if len(ids) == 0 {
 		return database.View{}, nil, errors.New("no node ID specified")
@@ -43,7 +43,7 @@ func (o options) verifyClusterName(m *database.Member) error {
 	return fmt.Errorf("the cluster name %q does not match the node's %q", o.clusterName, m.ClusterName)
 }
 
-// drain is `cockroach node drain ID`.
+// drain implements `cockroach node drain ID`.
 func (c *Client) drain(o options, ids []string) (string, error) {
 	_, nodes, err := c.named(o, ids)
 	if err != nil {
@@ -53,8 +53,9 @@ func (c *Client) drain(o options, ids []string) (string, error) {
 	return "ok\n", nil
 }
 
-// decommission is `cockroach node decommission ID… --wait=none`. Each call checks that all replicas can move, unless it has
-// --checks=skip; only a call that finds none of them left ends the membership (pkg/cli/node.go, runDecommissionNodeImpl).
+// decommission implements `cockroach node decommission ID… --wait=none`. Each call checks that all range replicas can be moved, unless
+// --checks=skip is set. Only a call that finds no replicas left marks the nodes decommissioned (pkg/cli/node.go,
+// runDecommissionNodeImpl).
 func (c *Client) decommission(o options, ids []string) (string, error) {
 	if !slices.Contains([]string{"enabled", "strict", "skip"}, o.checks) {
 		return "", fmt.Errorf("invalid argument %q for \"--checks\" flag", o.checks)
@@ -92,7 +93,7 @@ func (c *Client) decommission(o options, ids []string) (string, error) {
 	return out, nil
 }
 
-// readiness is what the checks before a decommission say of a node, and of how many ranges.
+// readiness returns the pre-check columns readiness and blocking_ranges.
 func (c *Client) readiness(m *database.Member, blocked bool) []string {
 	switch {
 	case m.Left:
@@ -103,7 +104,7 @@ func (c *Client) readiness(m *database.Member, blocked bool) []string {
 	return []string{"ready", "0"}
 }
 
-// recommission is `cockroach node recommission ID…`. It changes one node after the other, and ends at the first that has left.
+// recommission implements `cockroach node recommission ID…`. It updates the nodes in order, and fails at the first decommissioned one.
 func (c *Client) recommission(o options, ids []string) (string, error) {
 	view, nodes, err := c.named(o, ids)
 	if err != nil {
@@ -125,18 +126,18 @@ func leavingHeaders() []string {
 	return []string{"id", "is_live", "replicas", "is_decommissioning", "membership", "is_draining"}
 }
 
-// leavingRow has the copies as the ranges count them, which is right for a node that is down, too.
+// leavingRow takes the replica count from the ranges, so it is also correct for a node that is down.
 func (c *Client) leavingRow(view database.View, m *database.Member) []string {
 	return append([]string{strconv.Itoa(m.NodeID), strconv.FormatBool(view.Live(m)), strconv.Itoa(m.Holds(c.World.Settings, c.Now))},
 		membership(m)...)
 }
 
-// membership is the columns is_decommissioning, membership and is_draining.
+// membership returns the columns is_decommissioning, membership and is_draining.
 func membership(m *database.Member) []string {
 	return []string{strconv.FormatBool(m.Membership() != database.Active), m.Membership(), strconv.FormatBool(m.Left || m.Draining)}
 }
 
-// gossiped is how many copies a node itself tells the others of: none while it is silent, whatever it has.
+// gossiped returns the replica count that the node itself gossips: 0 while it is unreachable, regardless of its data.
 func (c *Client) gossiped(view database.View, m *database.Member) string {
 	switch {
 	case !m.HeardOf(c.Now):
@@ -147,7 +148,7 @@ func (c *Client) gossiped(view database.View, m *database.Member) string {
 	return strconv.Itoa(m.Holds(c.World.Settings, c.Now))
 }
 
-// members joins what is gossiped of all nodes with the record of each node's status, which lasts until the node is decommissioned.
+// members simulates the join of gossiped liveness with the node status records, which are kept until a node is decommissioned.
 func (c *Client) members(d *database.Database, asked *database.Member, format string) (string, error) {
 	view := c.World.View(d, asked, c.Now)
 	var rows [][]string

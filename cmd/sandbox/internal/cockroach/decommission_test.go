@@ -19,7 +19,7 @@ func replica(n int) database.Replica {
 	}
 }
 
-// running is a client in the first of so many nodes, which all run. Pod bank-N is node N+1.
+// running returns a client in pod bank-0 of an initialised database. Pod bank-N is node N+1.
 func running(t *testing.T, nodes int) *Client {
 	t.Helper()
 	w := &database.World{Settings: database.Settings{DeadAfter: 5 * time.Minute, HandOverFor: time.Minute}}
@@ -36,7 +36,7 @@ func (c *Client) node(words string) Result {
 	return c.Run(append(strings.Fields("node "+words), "--insecure", "--format=csv"))
 }
 
-// cells returns some columns of the table that a command has printed, one line for each row.
+// cells returns the given columns of a command's CSV output, one string per row.
 func cells(t *testing.T, printed Result, columns ...string) []string {
 	t.Helper()
 	table, _, _ := strings.Cut(printed.Stdout, "\n\n")
@@ -137,7 +137,7 @@ func TestOnlyANodeThatIsStillLeavingIsRecommissioned(t *testing.T) {
 	}
 }
 
-// What `node status` says of a node comes from that node. The ranges know better, and so does the record of its status.
+// `node status` shows what each node gossips. The range metadata and the node status records remain accurate when a node is down.
 func TestASilentNodeTellsNothingOfItself(t *testing.T) {
 	c := running(t, 5)
 	c.World.Stop("bank-3-uid", now)

@@ -13,7 +13,6 @@ var (
 	setVersion = regexp.MustCompile(`(?i)^set cluster setting version = '([0-9.]+)'$`)
 )
 
-// truth is a boolean as the binary prints it.
 func truth(value bool) string {
 	if value {
 		return "t"
@@ -21,10 +20,10 @@ func truth(value bool) string {
 	return "f"
 }
 
-// policy runs a statement about who finalizes an upgrade, and when, or that finalizes one (pkg/clusterversion/setting.go).
+// policy executes a statement that finalizes an upgrade or controls automatic finalization (pkg/clusterversion/setting.go).
 func policy(d *database.Database, statement string) (known bool, err error) {
 	if m := switches.FindStringSubmatch(statement); m != nil {
-		dataVersion(d) // which it keeps from now on
+		dataVersion(d) // record the current version before the setting changes
 		off := strings.EqualFold(m[2], "false")
 		if strings.HasPrefix(strings.ToLower(m[1]), "cluster.") {
 			d.ByHand = off

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// What people begin with: a user and a database for an application. Nothing is kept in that database.
+// Statements that create a user and a database for an application. The database stores no data.
 var (
 	createUser     = regexp.MustCompile(`(?i)^create user (if not exists )?([a-z_][a-z0-9_]*)$`)
 	createDatabase = regexp.MustCompile(`(?i)^create database (if not exists )?([a-z_][a-z0-9_]*)$`)
@@ -17,12 +17,11 @@ var (
 	showPeople     = regexp.MustCompile(`(?i)^show (users|databases)$`)
 )
 
-// builtinUsers and builtinDatabases are those of a new database.
 func builtinUsers() []string { return []string{"admin", "root"} }
 
 func builtinDatabases() []string { return []string{"defaultdb", "postgres", "system"} }
 
-// people plays the statements about users and databases, and tells whether it was one.
+// people sets handled to false for any other kind of statement.
 func people(d *database.Database, statement, format string) (answer string, known, changed bool, err error) {
 	if m := createUser.FindStringSubmatch(statement); m != nil {
 		changed, err = add(&d.Users, builtinUsers(), m[2], m[1] != "", "a role/user named %s already exists\nSQLSTATE: 42710")
@@ -58,7 +57,7 @@ func people(d *database.Database, statement, format string) (answer string, know
 	return answer, true, false, err
 }
 
-// add puts a name on a list, unless it is there.
+// add appends name to list and reports whether it did. A duplicate is an error unless ifNotExists is set.
 func add(list *[]string, builtin []string, name string, may bool, taken string) (bool, error) {
 	if slices.Contains(append(builtin, *list...), name) {
 		if may {

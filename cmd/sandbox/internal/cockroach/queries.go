@@ -11,20 +11,18 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// What a node holds, for columns that nobody judges by: each live node counts the same.
+// Arbitrary range counts that every live node reports.
 const (
 	leadersPerNode = 17
-	// shortOf is how many ranges a live node reports under-replicated while any are.
+	// shortOf is reported while the database is under-replicated.
 	shortOf = 3
 )
 
-// null is how the binary prints that there is no value.
 const null = "NULL"
 
-// timeFormat is how node status prints times.
 const timeFormat = "2006-01-02 15:04:05.999999 +0000 UTC"
 
-// headers of `node status`, in the order of pkg/cli/node.go.
+// statusHeaders returns the columns in the order of pkg/cli/node.go.
 func statusHeaders(o options) []string {
 	headers := []string{"id", "address", "sql_address", "build", "started_at", "updated_at", "locality", "is_available", "is_live"}
 	if o.ranges || o.all {
@@ -39,7 +37,7 @@ func statusHeaders(o options) []string {
 	return headers
 }
 
-// nodeStatus is `cockroach node status [ID]`.
+// nodeStatus implements `cockroach node status [ID]`.
 func (c *Client) nodeStatus(o options, args []string) (string, error) {
 	d, asked, err := c.dialSQL(o)
 	if err != nil {
@@ -62,12 +60,11 @@ func (c *Client) nodeStatus(o options, args []string) (string, error) {
 	return render(o.format, statusHeaders(o), rows)
 }
 
-// listed tells whether a node is shown to those who do not ask for the ones that leave.
+// listed reports whether a node is shown without --decommission or --all.
 func listed(view database.View, m *database.Member) bool {
 	return m.Membership() == database.Active || view.Live(m)
 }
 
-// statusRow is one node's row.
 func (c *Client) statusRow(o options, view database.View, m *database.Member) []string {
 	live := view.Live(m)
 	updated := c.Now
@@ -101,7 +98,7 @@ func (c *Client) statusRow(o options, view database.View, m *database.Member) []
 	return row
 }
 
-// nodeList is `cockroach node ls`.
+// nodeList implements `cockroach node ls`.
 func (c *Client) nodeList(o options, _ []string) (string, error) {
 	d, asked, err := c.dialSQL(o)
 	if err != nil {
@@ -116,7 +113,7 @@ func (c *Client) nodeList(o options, _ []string) (string, error) {
 	return render(o.format, []string{"id"}, rows)
 }
 
-// disks are those of the nodes that live, all alike: a hundred gigabytes, of which one is used. Their processors have little to do.
+// disks reports the same usage for every live node: 1 GB of 100 GB, and 5% CPU.
 func (c *Client) disks(d *database.Database) [][]string {
 	rows := [][]string{}
 	for _, member := range d.Nodes() {
@@ -127,7 +124,7 @@ func (c *Client) disks(d *database.Database) [][]string {
 	return rows
 }
 
-// render prints rows in one of the binary's formats.
+// render formats rows as csv, tsv or table.
 func render(format string, headers []string, rows [][]string) (string, error) {
 	var out bytes.Buffer
 	switch format {
@@ -147,7 +144,7 @@ func render(format string, headers []string, rows [][]string) (string, error) {
 	return out.String(), nil
 }
 
-// writeTable draws the rows as the binary does on a terminal, all columns to the left.
+// writeTable writes a left-aligned table, as the real CLI does on a terminal.
 func writeTable(out *bytes.Buffer, headers []string, rows [][]string) {
 	widths := make([]int, len(headers))
 	for _, row := range append([][]string{headers}, rows...) {

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Shell is `cockroach sql` without a statement: it reads them, and each is answered once its semicolon is there.
+// Shell implements `cockroach sql` without --execute. It executes each statement after reading its semicolon.
 type Shell struct {
 	In     io.Reader
 	Out    io.Writer
-	Prompt string // empty: nobody sits there, so that nothing but answers is written, and the first error ends it
+	Prompt string // empty if not interactive: prints only results, and exits at the first error
 	Answer func(statement string) Result
 }
 
@@ -21,9 +21,9 @@ const welcome = `# This database is simulated by the sandbox and stores no table
 # To exit, type: \q
 `
 
-// Run answers until the input ends, and gives what is left to say, with the exit code.
+// Run executes statements until the input ends, and returns any remaining output and the exit code.
 func (s Shell) Run() (Result, error) {
-	if first := s.Answer("SELECT 1"); first.Code != 0 { // it connects before it says anything
+	if first := s.Answer("SELECT 1"); first.Code != 0 { // check the connection before printing anything
 		return first, nil
 	}
 	in, out := bufio.NewReader(s.In), terminal{s.Out, s.Prompt != ""}
@@ -49,7 +49,7 @@ func (s Shell) Run() (Result, error) {
 	}
 }
 
-// statement reads lines up to a semicolon. The error is io.EOF where nothing follows.
+// statement reads lines up to a semicolon. It returns io.EOF at the end of the input.
 func (s Shell) statement(in *bufio.Reader, out terminal) (string, error) {
 	text := ""
 	for {
@@ -64,7 +64,7 @@ func (s Shell) statement(in *bufio.Reader, out terminal) (string, error) {
 	}
 }
 
-// line reads one: as it comes, or from somebody at a terminal, who sees what is typed.
+// line reads one line. In interactive mode, it prints the prompt and echoes the input.
 func (s Shell) line(in *bufio.Reader, out terminal, goesOn bool) (string, error) {
 	if s.Prompt == "" {
 		return in.ReadString('\n')
@@ -99,7 +99,7 @@ func (s Shell) line(in *bufio.Reader, out terminal, goesOn bool) (string, error)
 	}
 }
 
-// terminal writes lines as one in raw mode wants them; raw is false where nobody sits there.
+// terminal converts LF to CRLF if the terminal is in raw mode.
 type terminal struct {
 	io.Writer
 	raw bool
@@ -109,5 +109,5 @@ func (t terminal) write(text string) {
 	if t.raw {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
-	_, _ = io.WriteString(t, text) // who does not listen any more says nothing either
+	_, _ = io.WriteString(t, text) // if the client has disconnected, the next read fails
 }

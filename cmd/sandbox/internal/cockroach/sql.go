@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// sql is `cockroach sql --execute=…`. Every statement is answered in turn; the first that fails ends it.
+// sql implements `cockroach sql --execute=…`. It executes the statements in order and stops at the first error.
 func (c *Client) sql(o options, _ []string) (string, error) {
 	if len(o.execute) == 0 {
 		return "", errors.New("the sandbox's simulated database has no SQL shell; use --execute")
@@ -40,7 +40,6 @@ func (c *Client) sql(o options, _ []string) (string, error) {
 	return out.String(), nil
 }
 
-// answer answers one statement of those that are played.
 func (c *Client) answer(d *database.Database, m *database.Member, statement, format string) (string, error) {
 	if text, known, changed, err := people(d, statement, format); known {
 		c.Changed = c.Changed || changed
@@ -72,7 +71,6 @@ func (c *Client) answer(d *database.Database, m *database.Member, statement, for
 	return query(d, m, statement, format)
 }
 
-// query answers what changes nothing.
 func query(d *database.Database, m *database.Member, text, format string) (string, error) {
 	statement := text
 	if header, value := figure(d, text); header != "" {
@@ -129,7 +127,8 @@ var (
 	usesCurrentDatabase = regexp.MustCompile(`(?i)crdb_internal\.|show zone`)
 )
 
-// set runs a statement that changes a setting, and tells whether it was one.
+// set executes a statement that changes a setting or zone configuration, takes a backup or drops defaultdb. It reports whether it
+// executed one.
 func set(d *database.Database, statement string, now time.Time) (bool, error) {
 	if m := configureZone.FindStringSubmatch(statement); m != nil {
 		d.Voters, _ = strconv.Atoi(m[1])
@@ -170,18 +169,18 @@ func set(d *database.Database, statement string, now time.Time) (bool, error) {
 	return true, nil
 }
 
-// figure answers the queries for one figure of the tables that tell of the database itself.
+// figure returns the latest backup time or the days until the licence expires. The header is empty for other queries.
 func figure(d *database.Database, query string) (header, value string) {
 	switch {
 	case strings.HasSuffix(query, "FROM crdb_internal.jobs WHERE job_type = 'BACKUP' AND status = 'succeeded'"):
 		return "ended", latestBackup(d)
 	case strings.HasSuffix(query, "FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"):
-		return "days", "365" // played databases have a licence
+		return "days", "365" // simulated databases have a licence
 	}
 	return "", ""
 }
 
-// latestBackup is when it ended, in seconds since 1970.
+// latestBackup returns the completion time in Unix seconds, or NULL.
 func latestBackup(d *database.Database) string {
 	if d.BackedUp.IsZero() {
 		return null
@@ -189,7 +188,8 @@ func latestBackup(d *database.Database) string {
 	return strconv.FormatInt(d.BackedUp.Unix(), 10)
 }
 
-// dataVersion is the version of the data: that of all nodes, or else the one that it had.
+// dataVersion returns the cluster version. It first advances the version to that of the nodes' binaries, if they all match and automatic
+// finalization is allowed.
 func dataVersion(d *database.Database) string {
 	if d.Held != "" {
 		return d.Held
@@ -200,7 +200,7 @@ func dataVersion(d *database.Database) string {
 	return d.Version
 }
 
-// nodeVersion is the version that all nodes run, such as 25.4; empty where they differ.
+// nodeVersion returns the release series that all nodes run, such as 25.4, or "" if they differ.
 func nodeVersion(d *database.Database) string {
 	version := ""
 	for _, member := range d.Nodes() {

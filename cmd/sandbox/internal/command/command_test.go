@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// run executes a command line with directories of its own, below one that is called ROOT in what it says.
+// run runs a command line with a temporary root directory, whose path it replaces with ROOT in stderr.
 func run(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	root := t.TempDir()
@@ -130,7 +130,7 @@ func TestWithNothingAskedThereAreThreeRegions(t *testing.T) {
 	}
 }
 
-// TestTheVersionOfKubernetes that a sandbox has follows from the flag, or else from the file; the newest one has no name.
+// The flag takes precedence over the file. The newest version is stored as an empty string.
 func TestTheVersionOfKubernetes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "sandbox.yaml")
 	if err := os.WriteFile(file, []byte("clusters: [{name: a, region: r}]\nkubernetes: v1.35.3\n"), 0o600); err != nil {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// withContainers runs do on a sandbox of real containers, under its lock.
+// withContainers calls do while holding the sandbox's lock. It fails unless the sandbox runs real containers.
 func (a containerCommands) withContainers(
 	ctx context.Context, what string, do func(context.Context, containers.Manager, *state.Spec) error,
 ) error {
@@ -31,7 +31,6 @@ func (a containerCommands) withContainers(
 	})
 }
 
-// partition is `sandbox partition`.
 func (a containerCommands) partition() *cobra.Command {
 	var oneWay bool
 	cmd := &cobra.Command{
@@ -54,7 +53,6 @@ func (a containerCommands) partition() *cobra.Command {
 	return cmd
 }
 
-// heal is `sandbox heal`.
 func (a containerCommands) heal() *cobra.Command {
 	return &cobra.Command{
 		Use:   "heal [A B]",
@@ -80,7 +78,7 @@ func (a containerCommands) heal() *cobra.Command {
 	}
 }
 
-// checkSides refuses what is neither a cluster nor an outside place.
+// checkSides requires two different clusters or client hosts.
 func checkSides(spec *state.Spec, sides []string) error {
 	layout, err := places.Of(spec)
 	if err != nil {
@@ -97,7 +95,7 @@ func checkSides(spec *state.Spec, sides []string) error {
 	return nil
 }
 
-// cut adds a partition to those in force. What it goes beyond, or repeats, it replaces.
+// cut replaces any existing partition between the same sides, except that opposite one-way partitions can coexist.
 func cut(now []state.Partition, added state.Partition) []state.Partition {
 	kept := slices.DeleteFunc(slices.Clone(now), func(p state.Partition) bool {
 		opposite := p.OneWay && added.OneWay && p.From != added.From
@@ -106,8 +104,7 @@ func cut(now []state.Partition, added state.Partition) []state.Partition {
 	return append(kept, added)
 }
 
-// applyPartitions writes the partitions down, and then makes them true: a crash in between is mended by
-// `up`, or by saying it again.
+// applyPartitions saves the partitions before it enforces them, so that `up` or a re-run can recover from a crash in between.
 func (a containerCommands) applyPartitions(
 	ctx context.Context, m containers.Manager, spec *state.Spec, partitions []state.Partition,
 ) error {
@@ -118,7 +115,6 @@ func (a containerCommands) applyPartitions(
 	return m.ApplyPartitions(ctx, spec)
 }
 
-// kill is `sandbox kill`.
 func (a containerCommands) kill() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kill NODE",

@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// outsideOf lists the outside places of a sandbox; a place is described even while nothing runs there.
+// outsideOf lists all client hosts, whether or not they are running.
 func outsideOf(spec *state.Spec) []clusters.Place {
 	layout, err := places.Of(spec)
 	if err != nil {
-		return nil // the clusters' health has told already
+		return nil // reading the cluster statuses has already reported this error
 	}
 	var outside []clusters.Place
 	for _, place := range layout.Places {
@@ -24,7 +24,6 @@ func outsideOf(spec *state.Spec) []clusters.Place {
 	return outside
 }
 
-// writePlaces prints where everything is, and who is cut off from whom.
 func (d statusDocument) writePlaces(table io.Writer) {
 	fmt.Fprintln(table, "\nHOST\tKIND\tRUNNING\tADDRESS\tPOD CIDR\tZONE")
 	for _, cluster := range d.Clusters {

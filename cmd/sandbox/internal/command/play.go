@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/player"
 )
 
-// play is `sandbox play`, the background process that `up` starts.
+// play returns `sandbox play`, the background process that `up` starts.
 func (a *app) play() *cobra.Command {
 	return &cobra.Command{
 		Use:    "play",
@@ -37,17 +37,15 @@ func (a *app) play() *cobra.Command {
 	}
 }
 
-// databaseCommands are those of `sandbox db`.
+// databaseCommands implements `sandbox db`.
 type databaseCommands struct{ *app }
 
-// db is `sandbox db`.
 func (a databaseCommands) db() *cobra.Command {
 	cmd := &cobra.Command{Use: "db", Short: "Inspect the simulated database and configure its delays"}
 	cmd.AddCommand(a.dbState(), a.dbSet())
 	return cmd
 }
 
-// client talks to the sandbox's player.
 func (a databaseCommands) client() (admin.Client, error) {
 	spec, err := a.dir.Load()
 	if err != nil {
@@ -56,7 +54,6 @@ func (a databaseCommands) client() (admin.Client, error) {
 	return admin.Client{Port: spec.AdminPort, Token: spec.AdminToken}, nil
 }
 
-// dbState is `sandbox db state`.
 func (a databaseCommands) dbState() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
@@ -82,7 +79,6 @@ func (a databaseCommands) dbState() *cobra.Command {
 	return cmd
 }
 
-// writeDatabases prints the databases as tables.
 func writeDatabases(out io.Writer, current admin.State) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, d := range current.Databases {
@@ -104,7 +100,6 @@ func writeDatabases(out io.Writer, current admin.State) error {
 	return table.Flush()
 }
 
-// dbSet is `sandbox db set`.
 func (a databaseCommands) dbSet() *cobra.Command {
 	var change admin.Change
 	cmd := &cobra.Command{
@@ -128,7 +123,7 @@ func (a databaseCommands) dbSet() *cobra.Command {
 	return cmd
 }
 
-// runDBSet sends the change and prints the settings that are now in force.
+// runDBSet sends the patch and prints the resulting settings.
 func (a databaseCommands) runDBSet(ctx context.Context, change admin.Change) error {
 	client, err := a.client()
 	if err != nil {
@@ -141,10 +136,10 @@ func (a databaseCommands) runDBSet(ctx context.Context, change admin.Change) err
 	return writeJSON(a.stdout, settings)
 }
 
-// optionalDuration is a flag that is nil unless given. Negative durations are refused.
+// optionalDuration leaves its target nil unless the flag is set. It rejects negative durations.
 type optionalDuration struct{ target **time.Duration }
 
-// Set reads a duration such as 2s.
+// Set parses a duration such as 2s.
 func (o *optionalDuration) Set(text string) error {
 	parsed, err := time.ParseDuration(text)
 	if err == nil && parsed < 0 {
@@ -157,7 +152,7 @@ func (o *optionalDuration) Set(text string) error {
 	return nil
 }
 
-// String gives the value for help texts.
+// String implements pflag.Value.
 func (o *optionalDuration) String() string {
 	if o.target == nil || *o.target == nil {
 		return ""
@@ -165,5 +160,5 @@ func (o *optionalDuration) String() string {
 	return (*o.target).String()
 }
 
-// Type names the value in help texts.
+// Type implements pflag.Value.
 func (o *optionalDuration) Type() string { return "duration" }

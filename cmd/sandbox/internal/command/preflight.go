@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// preflight is `sandbox preflight`.
 func (a *app) preflight() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
@@ -19,7 +18,7 @@ func (a *app) preflight() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if name != state.Containers {
-				return nil // Go is all that the simulated runtime needs
+				return nil // the simulated runtime needs only Go
 			}
 			lacks := a.missing(cmd.Context(), true, true)
 			for _, line := range lacks {
@@ -35,7 +34,7 @@ func (a *app) preflight() *cobra.Command {
 	return cmd
 }
 
-// runtimeFlag adds --runtime, checked before the command runs.
+// runtimeFlag adds --runtime and validates it in PreRunE.
 func runtimeFlag(cmd *cobra.Command, name *string, value string) {
 	cmd.Flags().StringVar(name, "runtime", value, state.Simulated+", or "+state.Containers+" (Linux, root)")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
@@ -46,10 +45,9 @@ func runtimeFlag(cmd *cobra.Command, name *string, value string) {
 	}
 }
 
-// errNotAble begins what `up` says when the machine lacks something.
 var errNotAble = errors.New("this machine cannot run real containers")
 
-// lacking makes an error of what is missing.
+// lacking returns nil if nothing is missing.
 func lacking(lacks []string) error {
 	if len(lacks) == 0 {
 		return nil

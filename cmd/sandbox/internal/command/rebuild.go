@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// rebuild is `sandbox rebuild CLUSTER`.
 func (a *app) rebuild() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rebuild CLUSTER",
@@ -26,7 +25,7 @@ func (a *app) rebuild() *cobra.Command {
 	}
 }
 
-// runRebuild ends the player too: it takes the certificates of all clusters when it starts.
+// runRebuild also restarts the simulator, which loads the certificates of all clusters only at startup.
 //
 //nolint:revive // the parameters are those of runtime.Stop and runtime.Start
 func (a *app) runRebuild(runtime runtime, ctx context.Context, spec *state.Spec, cluster state.Cluster) error {

@@ -1,4 +1,4 @@
-// Package command is the command line of the sandbox.
+// Package command implements the sandbox CLI. Start with [Run] and newRootCommand; up.go shows how a sandbox is created.
 package command
 
 import (
@@ -19,22 +19,22 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// app is what every command needs.
+// app holds the state that all commands share.
 type app struct {
 	sources fs.FS
-	stdout  io.Writer // data
-	stderr  io.Writer // narration
+	stdout  io.Writer // results
+	stderr  io.Writer // progress and errors
 	name    string
 	timeout time.Duration
 	paths   state.Paths
 	dir     state.Dir
 }
 
-// defaultTimeout bounds everything that waits for clusters or the player. Building the binaries is
-// not counted.
+// defaultTimeout limits the wait for clusters and the simulator. It excludes the time to build the binaries.
 const defaultTimeout = 3 * time.Minute
 
-// Run executes the command line and gives the exit code: 0, or 1 after saying what failed.
+// Run executes a command line and returns its exit code. On failure, it prints the error and returns 1, unless the command sets its own
+// exit code.
 func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -54,7 +54,7 @@ func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// root is the command line; every command finds the sandbox's directory before it runs.
+// root returns the command tree, which resolves the sandbox's directory before a command runs.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "sandbox",
@@ -78,12 +78,11 @@ func (a *app) root() *cobra.Command {
 	return root
 }
 
-// deadline bounds a command's waits.
+// deadline applies --timeout.
 func (a *app) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %s (see --timeout)", a.timeout))
 }
 
-// locked runs do while no other command changes the sandbox.
 func (a *app) locked(ctx context.Context, do func() error) (err error) {
 	unlock, err := a.dir.Lock(ctx)
 	if err != nil {
@@ -93,7 +92,6 @@ func (a *app) locked(ctx context.Context, do func() error) (err error) {
 	return do()
 }
 
-// build is `sandbox build`.
 func (a *app) build() *cobra.Command {
 	var printPath, containers, light bool
 	var kubernetes string
@@ -129,13 +127,11 @@ func (a *app) build() *cobra.Command {
 	return cmd
 }
 
-// kubernetesFlag adds --kubernetes.
 func kubernetesFlag(cmd *cobra.Command, version *string) {
 	cmd.Flags().StringVar(version, "kubernetes", "", "version of the control planes: "+
 		strings.Join(binaries.OlderKubernetes(), ", ")+" or "+binaries.KubernetesVersion+" (default)")
 }
 
-// kubeconfig is `sandbox kubeconfig`.
 func (a *app) kubeconfig() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubeconfig",
@@ -154,7 +150,6 @@ func (a *app) kubeconfig() *cobra.Command {
 	}
 }
 
-// errSandboxDiffers is why `up` does not touch a sandbox of another shape.
 var errSandboxDiffers = errors.New("already exists with different clusters, nodes, feature gates, runtime or Kubernetes version")
 
 // explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.

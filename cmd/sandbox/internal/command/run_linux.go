@@ -18,7 +18,6 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// run is `sandbox run`.
 func (a containerCommands) run() *cobra.Command {
 	var at string
 	cmd := &cobra.Command{
@@ -54,7 +53,7 @@ func (a containerCommands) run() *cobra.Command {
 	return cmd
 }
 
-// addOutside notes a place in the sandbox's description, which gives it its address.
+// addOutside adds a client host to the sandbox's spec, which determines its IP address.
 func (a containerCommands) addOutside(spec *state.Spec, name string) error {
 	if slices.Contains(spec.Outside, name) {
 		return nil
@@ -69,8 +68,8 @@ func (a containerCommands) addOutside(spec *state.Spec, name string) error {
 	return a.dir.Save(spec)
 }
 
-// runAt runs the command with this process's own streams and passes its exit code on. Signals from the
-// terminal reach both; it is the command that decides.
+// runAt runs the command with this process's standard streams and propagates its exit code. Terminal signals reach both processes, but
+// only the command acts on them.
 func (a containerCommands) runAt(pid int, args []string) error {
 	path, err := exec.LookPath(args[0])
 	if err == nil {
@@ -99,7 +98,7 @@ func (a containerCommands) runAt(pid int, args []string) error {
 	return nil
 }
 
-// codeOf is how a command ended, as a shell says it: by its exit code, or 128 and the signal.
+// codeOf returns the process's exit code, or 128 plus the number of the signal that killed it.
 func codeOf(state *os.ProcessState) int {
 	if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		return 128 + int(status.Signal())
@@ -107,10 +106,9 @@ func codeOf(state *os.ProcessState) int {
 	return state.ExitCode()
 }
 
-// becomeCommand is what `run` starts inside the place.
 const becomeCommand = "run-inside"
 
-// become turns into the command that `run` was given.
+// become returns the hidden command that `run` starts on the client host. It replaces itself with the user's program.
 func (a containerCommands) become() *cobra.Command {
 	return &cobra.Command{
 		Use:                becomeCommand + " PATH NAME [ARGUMENT…]",
@@ -125,7 +123,6 @@ func (a containerCommands) become() *cobra.Command {
 	}
 }
 
-// loadImage is `sandbox load-image`.
 func (a containerCommands) loadImage() *cobra.Command {
 	return &cobra.Command{
 		Use:   "load-image REF BINARY…",

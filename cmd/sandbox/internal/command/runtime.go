@@ -10,31 +10,30 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// runtime runs the clusters of a sandbox: simulated nodes, or real containers.
+// runtime runs a sandbox's clusters, with either simulated nodes or real containers.
 type runtime struct {
 	bringer
 	switcher
 }
 
-// bringer brings a whole sandbox to the running state.
+// bringer brings up all clusters of a sandbox.
 type bringer interface {
 	Up(ctx context.Context, spec *state.Spec, narrate io.Writer) error
 	WriteKubeconfig(spec *state.Spec) error
 }
 
-// switcher looks at clusters and switches them off and on.
+// switcher inspects, stops and starts clusters.
 type switcher interface {
 	Health(ctx context.Context, spec *state.Spec) ([]clusters.Health, error)
 	Stop(ctx context.Context, spec *state.Spec, cluster state.Cluster) error
 	Start(ctx context.Context, spec *state.Spec, cluster state.Cluster) error
 }
 
-// runtime gives the sandbox's runtime, with the binaries that it was made with.
+// runtime returns the sandbox's runtime, using the binaries with which the sandbox was created.
 func (a *app) runtime(spec *state.Spec) (runtime, error) {
 	return a.runtimeWith(spec, binaries.Set{Dir: spec.Binaries})
 }
 
-// runtimeWith gives the sandbox's runtime with other binaries.
 func (a *app) runtimeWith(spec *state.Spec, set binaries.Set) (runtime, error) {
 	if spec.Runtime == state.Containers {
 		return realContainers(a.dir, set)
@@ -43,7 +42,6 @@ func (a *app) runtimeWith(spec *state.Spec, set binaries.Set) (runtime, error) {
 	return runtime{manager, manager}, nil
 }
 
-// onlyContainers refuses what the simulated runtime cannot do.
 func (a *app) onlyContainers(spec *state.Spec, what string) error {
 	if spec.Runtime == state.Containers {
 		return nil
@@ -52,8 +50,8 @@ func (a *app) onlyContainers(spec *state.Spec, what string) error {
 		"%s`", what, a.name, state.Containers)
 }
 
-// exitCode is a command's own exit code, passed on without a word.
+// exitCode makes the CLI exit with the given code without printing a message.
 type exitCode int
 
-// Error is for those who look.
+// Error implements the error interface.
 func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

@@ -21,17 +21,17 @@ func realContainers(dir state.Dir, set binaries.Set) (runtime, error) {
 	return runtime{manager, manager}, nil
 }
 
-// claimer makes a sandbox's network.
+// claimer returns a function that creates the sandbox's network.
 func claimer(dir state.Dir) func(addresses.Plan) error {
 	return containers.Manager{Dir: dir}.Claim
 }
 
-// endContainers ends whatever real containers a sandbox has, with or without a description of it.
+// endContainers stops the sandbox's real containers, if any. It works without the sandbox's spec.
 func endContainers(ctx context.Context, dir state.Dir) error {
 	return containers.Manager{Dir: dir}.Down(ctx)
 }
 
-// missing lists what this machine lacks for real containers.
+// missing lists what this machine lacks to run real containers.
 func (a *app) missing(ctx context.Context, toBuild, policies bool) []string {
 	lacks := preflight.Missing(ctx, a.paths.Sandboxes)
 	if policies {
@@ -43,16 +43,15 @@ func (a *app) missing(ctx context.Context, toBuild, policies bool) []string {
 	return lacks
 }
 
-// containerCommands are those of the containers runtime.
+// containerCommands implements the commands of the containers runtime.
 type containerCommands struct{ *app }
 
-// linuxCommands are those that only Linux has.
 func (a *app) linuxCommands() []*cobra.Command {
 	c := containerCommands{a}
 	return []*cobra.Command{c.partition(), c.heal(), c.kill(), c.run(), c.loadImage(), c.become(), c.nodeInit(), c.probe()}
 }
 
-// nodeInit is process 1 of a place, which `up`, `start` and `run` start.
+// nodeInit returns the init process of an emulated host, which `up`, `start` and `run` launch.
 func (a containerCommands) nodeInit() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
@@ -60,7 +59,7 @@ func (a containerCommands) nodeInit() *cobra.Command {
 		Short:  "Run as PID 1 of an emulated host (started by `up`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
-		// It belongs to no directory of sandboxes: it is told what it needs.
+		// Skip the lookup of the sandbox's directory: --file provides all configuration.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if os.Getpid() != 1 {
@@ -73,14 +72,13 @@ func (a containerCommands) nodeInit() *cobra.Command {
 	return cmd
 }
 
-// probe tries rights for `preflight`.
 func (a containerCommands) probe() *cobra.Command {
 	return &cobra.Command{
 		Use:    preflight.ProbeCommand,
 		Short:  "Test the privileges that emulated hosts need (started by `preflight`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
-		// It belongs to no directory of sandboxes: it is told what it needs.
+		// Skip the lookup of the sandbox's directory, which this command does not use.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if os.Getpid() != 1 {

@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// errNeedsLinux is why there are no real containers here.
 var errNeedsLinux = errors.New("real containers require Linux namespaces: use Linux, or the simulated runtime")
 
 func realContainers(state.Dir, binaries.Set) (runtime, error) { return runtime{}, errNeedsLinux }

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// passingSignals runs wait, which runs cmd, and hands on what is meant for cmd: whoever ends `sandbox run`
-// means the command. An interrupt from a terminal reaches the command by itself.
+// passingSignals calls wait, which must run cmd, and forwards this process's signals to cmd. SIGINT and SIGQUIT are ignored, because the
+// terminal sends them to cmd directly.
 func passingSignals(cmd *exec.Cmd, wait func() error) error {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
@@ -22,7 +22,7 @@ func passingSignals(cmd *exec.Cmd, wait func() error) error {
 			return err
 		case received := <-signals:
 			if cmd.Process != nil {
-				_ = cmd.Process.Signal(received) // it may just have ended
+				_ = cmd.Process.Signal(received) // the process may have just exited
 			}
 		}
 	}

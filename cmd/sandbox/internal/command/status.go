@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// statusDocument is what `status --output json` prints.
+// statusDocument is the output of `status --output json`.
 type statusDocument struct {
 	FormatVersion string            `json:"format_version"`
 	Name          string            `json:"name"`
@@ -26,13 +26,12 @@ type statusDocument struct {
 	Kubeconfig    string            `json:"kubeconfig,omitempty"`
 	Clusters      []clusters.Health `json:"clusters"`
 
-	// With real containers.
+	// These fields are set only with real containers.
 	Runtime    string            `json:"runtime,omitempty"`
 	Outside    []clusters.Place  `json:"outside,omitempty"`
 	Partitions []state.Partition `json:"partitions,omitempty"`
 }
 
-// status is `sandbox status`.
 func (a *app) status() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
@@ -54,7 +53,7 @@ func (a *app) status() *cobra.Command {
 	return cmd
 }
 
-// outputFlag adds --output, checked before the command runs.
+// outputFlag adds --output and validates it in PreRunE.
 func outputFlag(cmd *cobra.Command, output *string) {
 	cmd.Flags().StringVarP(output, "output", "o", "text", "text or json")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
@@ -65,7 +64,7 @@ func outputFlag(cmd *cobra.Command, output *string) {
 	}
 }
 
-// readStatus looks at the clusters and the player. A sandbox that is not up is a status, no error.
+// readStatus reads the state of the clusters and the simulator. A sandbox that is not up is not an error.
 func (a *app) readStatus(ctx context.Context) (statusDocument, error) {
 	document := statusDocument{FormatVersion: state.FormatVersion, Name: a.name, Clusters: []clusters.Health{}}
 	spec, err := a.dir.Load()
@@ -97,7 +96,6 @@ func (a *app) readStatus(ctx context.Context) (statusDocument, error) {
 	return document, nil
 }
 
-// writeText prints the status as a table.
 func (d statusDocument) writeText(out io.Writer) error {
 	if len(d.Clusters) == 0 {
 		_, err := fmt.Fprintf(out, "sandbox %s is not up\n", d.Name)
@@ -122,7 +120,6 @@ func (d statusDocument) writeText(out io.Writer) error {
 	return table.Flush()
 }
 
-// writeJSON prints one document.
 func writeJSON(out io.Writer, document any) error {
 	encoder := json.NewEncoder(out)
 	encoder.SetIndent("", "  ")
@@ -132,7 +129,6 @@ func writeJSON(out io.Writer, document any) error {
 	return nil
 }
 
-// stop is `sandbox stop CLUSTER`.
 func (a *app) stop() *cobra.Command {
 	return &cobra.Command{
 		Use:   "stop CLUSTER",
@@ -146,7 +142,6 @@ func (a *app) stop() *cobra.Command {
 	}
 }
 
-// start is `sandbox start CLUSTER`.
 func (a *app) start() *cobra.Command {
 	return &cobra.Command{
 		Use:   "start CLUSTER",
@@ -158,7 +153,7 @@ func (a *app) start() *cobra.Command {
 	}
 }
 
-// withCluster runs do on one cluster of the sandbox, under the sandbox's lock.
+// withCluster calls do for the named cluster while holding the sandbox's lock.
 func (a *app) withCluster(ctx context.Context, name string, do func(runtime, context.Context, *state.Spec, state.Cluster) error) error {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()

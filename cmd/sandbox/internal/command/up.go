@@ -19,7 +19,6 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// upFlags are what `up` can be asked for.
 type upFlags struct {
 	config         string
 	clusters       []string
@@ -36,7 +35,6 @@ type upFlags struct {
 	quorate        string
 }
 
-// up is `sandbox up`.
 func (a *app) up() *cobra.Command {
 	flags := &upFlags{}
 	cmd := &cobra.Command{
@@ -73,7 +71,7 @@ func (a *app) up() *cobra.Command {
 	return cmd
 }
 
-// request reads what was asked for; asked is false if nothing was.
+// request returns the requested configuration. explicit is false if the flags specify none.
 func (f *upFlags) request() (request state.Request, asked bool, err error) {
 	switch {
 	case f.config != "":
@@ -102,7 +100,7 @@ func (f *upFlags) request() (request state.Request, asked bool, err error) {
 	return request, f.asked(), err
 }
 
-// override puts what the flags say above what a file says.
+// override gives the flags precedence over the --config file.
 func (f *upFlags) override(request *state.Request) {
 	request.Kubernetes = cmp.Or(f.kubernetes, request.Kubernetes)
 	request.FeatureGates = cmp.Or(f.featureGates, request.FeatureGates)
@@ -113,13 +111,12 @@ func (f *upFlags) override(request *state.Request) {
 	request.Policies, request.DualStack = request.Policies || f.policies, request.DualStack || f.dualStack
 }
 
-// asked tells whether a flag says what the sandbox should be.
 func (f *upFlags) asked() bool {
 	return f.config != "" || len(f.clusters) > 0 || len(f.regions) > 0 || f.kubernetes != "" || f.featureGates != "" || f.nodes != 0 ||
 		f.quorate != "" || f.policies || f.dualStack
 }
 
-// runUp builds, describes the sandbox on disk, and brings everything to the running state.
+// runUp builds the binaries, saves the sandbox's spec and starts all components.
 func (a *app) runUp(ctx context.Context, flags *upFlags) error {
 	request, asked, err := flags.request()
 	if err != nil {
@@ -168,7 +165,7 @@ func (a *app) runUp(ctx context.Context, flags *upFlags) error {
 	})
 }
 
-// program gives the absolute path of one that is named; nothing for nothing.
+// program returns the absolute path of a program, or "" if name is empty.
 func program(name string) (string, error) {
 	if name == "" {
 		return "", nil
@@ -180,7 +177,7 @@ func program(name string) (string, error) {
 	return filepath.Abs(path)
 }
 
-// buildable refuses what there are no binaries for.
+// buildable rejects the option combinations for which no binaries can be built.
 func buildable(wanted *state.Spec) error {
 	switch {
 	case wanted.Light && wanted.Runtime == state.Containers:
@@ -194,7 +191,7 @@ func buildable(wanted *state.Spec) error {
 	return nil
 }
 
-// provide looks whether the machine can do what the runtime needs, and builds what it runs.
+// provide checks the runtime's prerequisites and builds any missing binaries.
 func (a *app) provide(ctx context.Context, wanted *state.Spec) (binaries.Set, error) {
 	if wanted.Light {
 		return binaries.EnsureLight(ctx, a.paths.Cache, a.sources, a.stderr)
@@ -208,13 +205,12 @@ func (a *app) provide(ctx context.Context, wanted *state.Spec) (binaries.Set, er
 	return binaries.EnsureContainers(ctx, a.paths.Cache, a.sources, a.stderr)
 }
 
-// bringUp brings everything that is described to the running state.
 func (a *app) bringUp(ctx context.Context, spec *state.Spec, set binaries.Set) error {
 	runtime, err := a.runtimeWith(spec, set)
 	if err != nil {
 		return err
 	}
-	if spec.Runtime == state.Containers { // real containers need no player
+	if spec.Runtime == state.Containers { // real containers need no simulator
 		if err := runtime.Up(ctx, spec, a.stderr); err != nil {
 			return err
 		}
@@ -223,15 +219,15 @@ func (a *app) bringUp(ctx context.Context, spec *state.Spec, set binaries.Set) e
 	if err := runtime.WriteKubeconfig(spec); err != nil {
 		return err
 	}
-	// The clusters wait for their nodes, which the player keeps: both start at once.
+	// Start both concurrently: the clusters wait for the simulator to make their nodes Ready.
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return player.Ensure(ctx, a.paths, a.dir, spec) })
 	group.Go(func() error { return runtime.Up(ctx, spec, a.stderr) })
 	return group.Wait()
 }
 
-// describe gives the sandbox's description: the one on disk if there is one, else the wanted one,
-// written before anything starts.
+// describe returns the saved spec if there is one. Otherwise, it assigns ports or a network to wanted, and saves it before anything
+// starts.
 func (a *app) describe(ctx context.Context, wanted *state.Spec, asked bool) (*state.Spec, error) {
 	existing, err := a.dir.Load()
 	switch {
@@ -249,7 +245,6 @@ func (a *app) describe(ctx context.Context, wanted *state.Spec, asked bool) (*st
 	return wanted, a.paths.AssignPorts(ctx, a.dir, wanted)
 }
 
-// down is `sandbox down`.
 func (a *app) down() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",

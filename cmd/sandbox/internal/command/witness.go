@@ -16,10 +16,9 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/witness"
 )
 
-// witnessCommands are those of `sandbox witness`.
+// witnessCommands implements `sandbox witness`, a test client that checks etcd for lost writes.
 type witnessCommands struct{ *app }
 
-// witness is `sandbox witness`.
 func (a witnessCommands) witness() *cobra.Command {
 	cmd := &cobra.Command{Use: "witness", Short: "Run a test client against etcd and check for lost writes"}
 	cmd.AddCommand(a.witnessWrite(), a.witnessMark(), a.witnessJudge(), a.witnessNames())
@@ -34,7 +33,7 @@ func (a witnessCommands) witnessWrite() *cobra.Command {
 		Short: "Write and read continuously until interrupted, then verify all writes",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			net.DefaultResolver = witness.Resolver(server) // gRPC has no other way to be told
+			net.DefaultResolver = witness.Resolver(server) // the only way to configure gRPC's resolver
 			out, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 			if err != nil {
 				return fmt.Errorf("open the witness log: %w", err)
@@ -117,7 +116,6 @@ func judge(out io.Writer, log io.Reader, output string) error {
 	return nil
 }
 
-// verdicts prints a table, one phase a line.
 func verdicts(out io.Writer, phases []witness.Phase) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "phase\tacknowledged\tlost\tfailed writes\tfailed reads\tlongest gap\t")

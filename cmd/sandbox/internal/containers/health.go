@@ -14,10 +14,10 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// statusTimeout bounds the questions to one cluster.
+// statusTimeout applies to the queries of each cluster.
 const statusTimeout = 3 * time.Second
 
-// Health looks at every cluster, all at once. A cluster that does not answer is a state, no error.
+// Health reads all clusters concurrently. An unreachable cluster is reported in its status, not as an error.
 func (m Manager) Health(ctx context.Context, spec *state.Spec) ([]clusters.Health, error) {
 	layout, err := places.Of(spec)
 	if err != nil {
@@ -33,7 +33,6 @@ func (m Manager) Health(ctx context.Context, spec *state.Spec) ([]clusters.Healt
 	return all, err
 }
 
-// healthOf looks at one cluster.
 func (m Manager) healthOf(ctx context.Context, spec *state.Spec, layout places.Map, cluster state.Cluster) (clusters.Health, error) {
 	rendered := m.cluster(spec, layout, indexOf(spec, cluster.Name))
 	health := clusters.Health{
@@ -69,8 +68,7 @@ func (m Manager) healthOf(ctx context.Context, spec *state.Spec, layout places.M
 	return health, nil
 }
 
-// readyNodes asks the API server how many nodes can take pods. Of one that was killed it says so for a
-// while yet: only those that run count.
+// readyNodes counts only running nodes, because the API server reports a killed node as Ready for some time.
 func (m Manager) readyNodes(ctx context.Context, spec *state.Spec, cluster state.Cluster, running []string) (int, error) {
 	config, err := m.adminConfig(spec, cluster.Name)
 	if err != nil {

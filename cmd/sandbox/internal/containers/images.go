@@ -21,8 +21,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// LoadImage makes the image ref of static binaries, the first its entry point, and imports it on every node that runs; others
-// import it when they start.
+// LoadImage builds the image ref from static binaries, with the first as its entry point, and imports it on every running node. Other
+// nodes import it when they start.
 func (m Manager) LoadImage(ctx context.Context, spec *state.Spec, ref string, binaries ...string) error {
 	for _, binary := range binaries {
 		if err := checkStatic(binary); err != nil {
@@ -49,7 +49,7 @@ func (m Manager) LoadImage(ctx context.Context, spec *state.Spec, ref string, bi
 	return failures
 }
 
-// importOn imports an archive on one node, unless the node is down.
+// importOn does nothing if the node is down.
 func (m Manager) importOn(ctx context.Context, place places.Place, archive string) error {
 	process, runs, err := m.running(place.Name)
 	if err != nil || !runs {
@@ -69,7 +69,7 @@ func (m Manager) importOn(ctx context.Context, place places.Place, archive strin
 	return description.Images.Note(archive)
 }
 
-// checkStatic refuses a program that needs a dynamic linker: the image has none.
+// checkStatic rejects a dynamically linked binary, because the image has no dynamic linker.
 func checkStatic(binary string) error {
 	file, err := elf.Open(binary)
 	if err != nil {

@@ -15,13 +15,12 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// imported is the file by which a node says that all its images are there.
+// imported returns the file that a node creates after importing all images.
 func (m Manager) imported(node string) string {
 	return filepath.Join(m.Dir.Place(node), "images-imported")
 }
 
-// Stop ends the control plane and every node of a cluster at once, as a region that loses its power;
-// data is kept.
+// Stop kills a cluster's control plane and nodes simultaneously, as in a regional power failure, and keeps their data.
 func (m Manager) Stop(ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
 	layout, err := places.Of(spec)
 	if err != nil {
@@ -30,7 +29,7 @@ func (m Manager) Stop(ctx context.Context, spec *state.Spec, cluster state.Clust
 	return m.endPlaces(ctx, layout.Of(cluster.Name))
 }
 
-// Kill ends one node as `kill -9` of all its processes.
+// Kill sends SIGKILL to all processes of a node.
 func (m Manager) Kill(ctx context.Context, spec *state.Spec, node string) error {
 	layout, err := places.Of(spec)
 	if err != nil {
@@ -43,7 +42,7 @@ func (m Manager) Kill(ctx context.Context, spec *state.Spec, node string) error 
 	return m.endPlaces(ctx, []places.Place{place})
 }
 
-// endPlaces kills places together, then tidies up after each.
+// endPlaces kills the hosts simultaneously, then cleans up after each.
 func (m Manager) endPlaces(ctx context.Context, ending []places.Place) error {
 	var inits []processes.Process
 	for _, place := range ending {
@@ -62,7 +61,7 @@ func (m Manager) endPlaces(ctx context.Context, ending []places.Place) error {
 	return failure
 }
 
-// Start starts whatever does not run of a cluster and waits until it can be used.
+// Start starts a cluster's stopped hosts and waits until the cluster is ready.
 func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
 	layout, err := m.connect(spec)
 	if err != nil {
@@ -74,9 +73,8 @@ func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Clus
 	return nil
 }
 
-// Down ends everything of the sandbox, also what nobody knows any more, and removes its links and cgroups. Its directory
-// stays for clusters.Manager.Down, which ends what else works there. It needs no description of the sandbox, and a
-// sandbox that is not there is no error.
+// Down kills all of the sandbox's hosts, including orphaned ones, and removes its network links and cgroups. [clusters.Manager.Down] then
+// kills any other processes and removes the directory. Down needs no spec, and succeeds if the sandbox does not exist.
 func (m Manager) Down(ctx context.Context) error {
 	inits, err := namespaces.Inits(m.Dir.Path)
 	if err != nil {

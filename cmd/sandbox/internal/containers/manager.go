@@ -1,9 +1,8 @@
 //go:build linux
 
-// Package containers makes, stops, starts and removes clusters of real kubelets and real containers, in
-// namespaces of this machine. Every control plane and every node is a place (package places) with one
-// process 1 of ours (package nodes); who runs is found by looking at the machine's processes, so that
-// whatever was killed at whatever moment is healed or cleaned away.
+// Package containers creates, stops, starts and removes clusters with real kubelets and containers in Linux namespaces. Each control
+// plane and node runs on an emulated host ([places.Place]) with its own init process ([nodes.Run]). Running hosts are discovered from the
+// process table, so a crash at any point can be repaired or cleaned up. Start with [Manager.Up].
 package containers
 
 import (
@@ -37,15 +36,15 @@ type Manager struct {
 
 func (m Manager) network() network.Network { return network.Network{Tag: m.Dir.Tag()} }
 
-// cgroup is where the pods of a place go; without a place, those of the whole sandbox.
+// cgroup returns the cgroup of a host's pods or, without an argument, of the whole sandbox.
 func (m Manager) cgroup(place ...string) string {
 	return cgroups.Path(m.Dir.Name+"-"+m.Dir.Tag(), place...)
 }
 
-// Claim makes the sandbox's bridge with the addresses of plan, for state.AssignNetwork.
+// Claim creates the sandbox's bridge with the addresses of plan, for [state.Paths.AssignNetwork].
 func (m Manager) Claim(plan addresses.Plan) error { return m.network().Claim(plan) }
 
-// cluster is what a cluster's configuration is rendered from.
+// cluster returns the values from which a cluster's configuration files are rendered.
 func (m Manager) cluster(spec *state.Spec, layout places.Map, index int) kubernetes.Cluster {
 	return kubernetes.Cluster{
 		Sandbox: spec, Index: index, Dir: m.Dir, Binaries: m.Binaries, Places: layout,
@@ -53,8 +52,8 @@ func (m Manager) cluster(spec *state.Spec, layout places.Map, index int) kuberne
 	}
 }
 
-// Up makes or starts every cluster of the sandbox, all at once, and leaves those alone that run. One
-// cluster's failure does not stop the others; all failures are reported.
+// Up creates or starts all clusters concurrently, and leaves running clusters unchanged. A failure in one cluster does not stop the
+// others; all failures are returned.
 func (m Manager) Up(ctx context.Context, spec *state.Spec, narrate io.Writer) error {
 	layout, err := m.connect(spec)
 	if err != nil {
@@ -74,7 +73,7 @@ func (m Manager) Up(ctx context.Context, spec *state.Spec, narrate io.Writer) er
 	return errors.Join(err, <-outside)
 }
 
-// connect makes the bridge and the machine's routes, and gives the layout.
+// connect creates the bridge and this machine's routes, and returns the host layout.
 func (m Manager) connect(spec *state.Spec) (places.Map, error) {
 	layout, err := places.Of(spec)
 	if err != nil {
@@ -86,7 +85,7 @@ func (m Manager) connect(spec *state.Spec) (places.Map, error) {
 	return layout, m.network().RouteMachine(layout)
 }
 
-// ensureCluster brings one cluster to the running state, whatever state it is in, and says what it did.
+// ensureCluster brings a cluster from any state to running, and returns a description of the action taken.
 func (m Manager) ensureCluster(ctx context.Context, spec *state.Spec, layout places.Map, cluster state.Cluster) (string, error) {
 	index := indexOf(spec, cluster.Name)
 	rendered := m.cluster(spec, layout, index)
@@ -116,7 +115,7 @@ func (m Manager) ensureCluster(ctx context.Context, spec *state.Spec, layout pla
 	return "already running; checked", nil
 }
 
-// ensurePlaces brings places to the running state, all at once, and names those that did not run.
+// ensurePlaces starts the stopped hosts concurrently and returns their names.
 func (m Manager) ensurePlaces(ctx context.Context, layout places.Map, cluster kubernetes.Cluster, wanted []places.Place) ([]string, error) {
 	var mu sync.Mutex
 	var started []string
@@ -138,14 +137,13 @@ func (m Manager) ensurePlaces(ctx context.Context, layout places.Map, cluster ku
 	return started, all.ErrorOrNil()
 }
 
-// WriteKubeconfig writes the administrator's credentials of all clusters into one file.
+// WriteKubeconfig writes one kubeconfig with admin credentials for all clusters.
 func (m Manager) WriteKubeconfig(spec *state.Spec) error {
 	return clusters.MergeKubeconfigs(m.Dir, spec, func(cluster string) (*clientcmdapi.Config, error) {
 		return m.adminConfig(spec, cluster)
 	})
 }
 
-// adminConfig is the administrator's kubeconfig of one cluster.
 func (m Manager) adminConfig(spec *state.Spec, cluster string) (*clientcmdapi.Config, error) {
 	layout, err := places.Of(spec)
 	if err != nil {
@@ -155,7 +153,7 @@ func (m Manager) adminConfig(spec *state.Spec, cluster string) (*clientcmdapi.Co
 	return credentials.Kubeconfig(m.Dir.Credentials(cluster), kubernetes.AdminFile, cluster, server)
 }
 
-// indexOf is a cluster's number in the address plan.
+// indexOf returns the cluster's index in the address plan, or -1.
 func indexOf(spec *state.Spec, name string) int {
 	for i, cluster := range spec.Clusters {
 		if cluster.Name == name {
@@ -165,12 +163,10 @@ func indexOf(spec *state.Spec, name string) int {
 	return -1
 }
 
-// initLog is what process 1 of a place writes.
 func (m Manager) initLog(place string) string {
 	return filepath.Join(m.Dir.Place(place), "logs", "init.log")
 }
 
-// log is what a component of a place writes.
 func (m Manager) log(place, component string) string {
 	return filepath.Join(m.Dir.Place(place), "logs", component+".log")
 }

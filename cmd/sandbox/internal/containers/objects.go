@@ -24,10 +24,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
-// fieldManager is who the objects of `up` belong to.
 const fieldManager = "quorate-sandbox"
 
-// decode reads YAML documents into objects.
 func decode(documents []byte) ([]*unstructured.Unstructured, error) {
 	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(documents), 4096)
 	var objects []*unstructured.Unstructured
@@ -46,9 +44,8 @@ func decode(documents []byte) ([]*unstructured.Unstructured, error) {
 	}
 }
 
-// create makes an object unless there is one of that name, which is left as it is: it may have been
-// changed on purpose. It looks first, because the fixed address of a service that exists is refused before
-// its name is.
+// create leaves an existing object unchanged, because it may have been edited deliberately. It gets the object first, because creating an
+// existing Service fails on its fixed cluster IP, not with AlreadyExists.
 func create(ctx context.Context, client rest.Interface, object *unstructured.Unstructured) error {
 	err := client.Get().AbsPath(collection(object), object.GetName()).Do(ctx).Error()
 	if err == nil {
@@ -69,7 +66,7 @@ func create(ctx context.Context, client rest.Interface, object *unstructured.Uns
 	return nil
 }
 
-// setPodNetworks writes the pod networks of nodes whose kubelet was quicker to make them.
+// setPodNetworks patches the Nodes that their kubelet registered before `up` could create them.
 func setPodNetworks(ctx context.Context, client kubernetes.Interface, plan addresses.Plan, nodes []places.Place) error {
 	for _, place := range nodes {
 		node, err := client.CoreV1().Nodes().Get(ctx, place.Name, metav1.GetOptions{})
@@ -89,7 +86,7 @@ func setPodNetworks(ctx context.Context, client kubernetes.Interface, plan addre
 	return nil
 }
 
-// collection is the path of an object's siblings
+// collection returns the API path to which the object is posted
 // (https://kubernetes.io/docs/reference/using-api/api-concepts/#resource-uris).
 func collection(object *unstructured.Unstructured) string {
 	plural, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())

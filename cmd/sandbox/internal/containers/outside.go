@@ -16,8 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// EnsureOutside makes the outside place of that name, which the description lists already, and gives
-// the process to run commands beside.
+// EnsureOutside starts the named client host, which must be in the spec, and returns the PID of its init process.
 func (m Manager) EnsureOutside(ctx context.Context, spec *state.Spec, name string) (int, error) {
 	layout, err := m.connect(spec)
 	if err != nil {
@@ -47,7 +46,6 @@ func (m Manager) ensureOutsidePlace(ctx context.Context, layout places.Map, plac
 	return nil
 }
 
-// ensureOutside brings up the outside places that were made before.
 func (m Manager) ensureOutside(ctx context.Context, spec *state.Spec, layout places.Map) error {
 	for _, name := range spec.Outside {
 		place, err := layout.Find(name, places.Outside)
@@ -61,14 +59,13 @@ func (m Manager) ensureOutside(ctx context.Context, spec *state.Spec, layout pla
 	return nil
 }
 
-// RunAt runs a command in the namespaces of a place, beside its process 1, and waits for it. The command
-// sees the machine's files, and ends with the place, or with this process.
+// RunAt runs cmd in the namespaces of a host's init process and waits for it. The command sees this machine's file system, and is killed
+// when the host or this process exits.
 func RunAt(pid int, cmd *exec.Cmd) error {
 	return namespaces.Run(pid, cmd, namespaces.Network, namespaces.Mount, namespaces.PID, namespaces.Host)
 }
 
-// ApplyPartitions makes the partitions of spec true in every place that runs. Places that start later
-// begin with them.
+// ApplyPartitions enforces the spec's network partitions on every running host. Other hosts apply them when they start.
 func (m Manager) ApplyPartitions(ctx context.Context, spec *state.Spec) error {
 	layout, err := places.Of(spec)
 	if err != nil {

@@ -22,16 +22,16 @@ import (
 )
 
 const (
-	startPoll = 10 * time.Millisecond // how often a starting place is looked at
-	startWait = 30 * time.Second      // how long a place may take to begin
+	startPoll = 10 * time.Millisecond
+	startWait = 30 * time.Second
 )
 
-// descriptionFile is what process 1 of a place is started with; by it the process is found again.
+// descriptionFile returns the file that is passed to a host's init process. The path also identifies that process.
 func (m Manager) descriptionFile(place string) string {
 	return filepath.Join(m.Dir.Place(place), "place.json")
 }
 
-// inits finds the processes 1 of a place: one if it runs, several or half-started ones after a crash.
+// inits returns one process for a running host. After a crash, it may return several, or partly started ones.
 func (m Manager) inits(place string) ([]processes.Process, error) {
 	all, err := namespaces.Inits(m.Dir.Path)
 	if err != nil {
@@ -46,7 +46,7 @@ func (m Manager) inits(place string) ([]processes.Process, error) {
 	return found, nil
 }
 
-// running gives process 1 of a place that runs, or false. One that was never connected does not run.
+// running returns the host's init process, or false if the host is not running or never finished starting.
 func (m Manager) running(place string) (processes.Process, bool, error) {
 	inits, err := m.inits(place)
 	if err != nil || len(inits) != 1 || !fileExists(filepath.Join(m.Dir.Place(place), "started")) {
@@ -55,7 +55,7 @@ func (m Manager) running(place string) (processes.Process, bool, error) {
 	return inits[0], true, nil
 }
 
-// ensurePlace brings a place to the running state and tells whether it had to be started.
+// ensurePlace reports whether it had to start the host.
 func (m Manager) ensurePlace(
 	ctx context.Context, layout places.Map, place places.Place, describe func(places.Place) (nodes.Description, error),
 ) (bool, error) {
@@ -86,7 +86,7 @@ func (m Manager) ensurePlace(
 	return true, m.launch(ctx, layout, place, description)
 }
 
-// launch starts process 1 of a place, connects it, and waits until it has begun.
+// launch starts the host's init process, attaches it to the network, and waits until it has started.
 func (m Manager) launch(ctx context.Context, layout places.Map, place places.Place, description nodes.Description) error {
 	file := m.descriptionFile(place.Name)
 	if err := description.Write(file); err != nil {
@@ -119,7 +119,7 @@ func (m Manager) launch(ctx context.Context, layout places.Map, place places.Pla
 	return nil
 }
 
-// endPlace ends whatever runs of a place, and removes what its pods left in the cgroups. Data is kept.
+// endPlace kills the host's processes and removes its cgroups. It keeps the host's data.
 func (m Manager) endPlace(ctx context.Context, place string) error {
 	inits, err := m.inits(place)
 	if err != nil {

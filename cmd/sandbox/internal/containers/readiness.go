@@ -21,27 +21,24 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// readyPoll is how often a starting cluster is looked at.
 const readyPoll = 50 * time.Millisecond
 
-// askTimeout bounds one question to a cluster's DNS.
 const askTimeout = time.Second
 
-// readiness waits until one cluster can be used.
+// readiness waits until one cluster is ready.
 type readiness struct {
 	Manager
 	spec    *state.Spec
 	layout  places.Map
 	cluster state.Cluster
 	index   int
-	since   map[string]time.Time // places that were just started: what was said before counts no more
+	since   map[string]time.Time // hosts that were just started; earlier heartbeats are ignored
 }
 
-// missing is what a cluster still lacks, and the log that tells why.
+// missing is a failed readiness check, with the log in which to look for the cause.
 type missing struct{ what, log string }
 
-// serveAndSettle waits for the API server, makes what every cluster holds, and waits until pods can
-// run and names can be resolved.
+// serveAndSettle waits for the API server, creates the initial objects, and waits until pods can run and DNS works.
 func (r readiness) serveAndSettle(ctx context.Context, rendered kubernetes.Cluster) error {
 	config, err := r.adminConfig(r.spec, r.cluster.Name)
 	if err != nil {
@@ -60,7 +57,7 @@ func (r readiness) serveAndSettle(ctx context.Context, rendered kubernetes.Clust
 	return r.settle(ctx, connection)
 }
 
-// provision makes the objects of a cluster; those of its own that they refer to may come a moment later.
+// provision retries failures, because the built-in objects that they depend on may not exist yet.
 func (r readiness) provision(ctx context.Context, connection client.Interface, rendered kubernetes.Cluster) error {
 	documents, err := rendered.Objects()
 	if err != nil {
@@ -88,7 +85,6 @@ func (r readiness) provision(ctx context.Context, connection client.Interface, r
 	return nil
 }
 
-// settle waits for nodes, images, DNS and what pods need to be admitted.
 func (r readiness) settle(ctx context.Context, connection client.Interface) error {
 	last := missing{"a response from the API server", r.log(r.cluster.Name, "kube-apiserver")}
 	checks := []func(context.Context, client.Interface) (missing, bool){r.nodes, r.images, r.account, r.dns}
@@ -110,12 +106,12 @@ func (r readiness) settle(ctx context.Context, connection client.Interface) erro
 	return nil
 }
 
-// nodePlaces are the cluster's nodes, at least one.
+// nodePlaces returns the cluster's nodes. There is always at least one.
 func (r readiness) nodePlaces() []places.Place {
 	return slices.DeleteFunc(r.layout.Of(r.cluster.Name), func(place places.Place) bool { return place.Kind != places.Node })
 }
 
-// nodes looks whether every node that should be there is Ready, and has said so since it was started.
+// nodes requires every node to be Ready, with a heartbeat since its last start.
 func (r readiness) nodes(ctx context.Context, connection client.Interface) (missing, bool) {
 	listed, err := connection.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -130,7 +126,6 @@ func (r readiness) nodes(ctx context.Context, connection client.Interface) (miss
 	return missing{}, true
 }
 
-// heartbeat is when the kubelet last said how its node is.
 func heartbeat(node *corev1.Node) time.Time {
 	for _, condition := range node.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
@@ -140,7 +135,7 @@ func heartbeat(node *corev1.Node) time.Time {
 	return time.Time{}
 }
 
-// images looks whether every node has all images: pods name them with imagePullPolicy Never.
+// images requires all images on every node, because pods use imagePullPolicy Never.
 func (r readiness) images(context.Context, client.Interface) (missing, bool) {
 	for _, place := range r.nodePlaces() {
 		if !fileExists(r.imported(place.Name)) {
@@ -150,14 +145,13 @@ func (r readiness) images(context.Context, client.Interface) (missing, bool) {
 	return missing{}, true
 }
 
-// account looks whether pods in `default` can be admitted.
+// account checks that pods can be admitted to the default namespace.
 func (r readiness) account(ctx context.Context, connection client.Interface) (missing, bool) {
 	_, err := connection.CoreV1().ServiceAccounts(metav1.NamespaceDefault).Get(ctx, "default", metav1.GetOptions{})
 	return missing{"the default service account", r.log(r.cluster.Name, "kube-controller-manager")}, err == nil
 }
 
-// dns asks the cluster's DNS for the name of the API server. The server learns it through a service
-// address, so an answer tells that those work as well.
+// dns resolves the API server's name. CoreDNS reaches the API server through a Service IP, so success also shows that Service IPs work.
 func (r readiness) dns(ctx context.Context, connection client.Interface) (missing, bool) {
 	lacks := missing{"the cluster DNS to respond", r.log(r.nodePlaces()[0].Name, "kubelet")}
 	pods, err := connection.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=kube-dns"})
@@ -172,14 +166,13 @@ func (r readiness) dns(ctx context.Context, connection client.Interface) (missin
 	return lacks, false
 }
 
-// isReady tells whether services send to the pod.
 func isReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(condition corev1.PodCondition) bool {
 		return condition.Type == corev1.PodReady && condition.Status == corev1.ConditionTrue
 	})
 }
 
-// answers tells whether the DNS server at address resolves the API server's name.
+// answers queries the DNS server at address.
 func (r readiness) answers(ctx context.Context, address string) bool {
 	if address == "" {
 		return false

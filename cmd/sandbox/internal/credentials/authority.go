@@ -1,6 +1,5 @@
-// Package credentials makes the certificates, keys and kubeconfigs of a cluster of real containers: one
-// authority per cluster, as "PKI certificates and requirements" of the Kubernetes documentation lists
-// what each component needs (https://kubernetes.io/docs/setup/best-practices/certificates/).
+// Package credentials creates the certificates, keys and kubeconfigs of a sandbox cluster. Each cluster has one CA, which issues the
+// certificates listed in https://kubernetes.io/docs/setup/best-practices/certificates/. Start with [Ensure].
 package credentials
 
 import (
@@ -22,7 +21,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// validity is how long certificates last: longer than any sandbox.
+// validity exceeds the lifetime of any sandbox.
 const validity = 10 * 365 * 24 * time.Hour
 
 // authority signs the certificates of one cluster.
@@ -32,16 +31,16 @@ type authority struct {
 	now         time.Time
 }
 
-// Subject describes one certificate: who its owner is, and what it is called by those who connect.
+// Subject describes the identity and the subject alternative names of one certificate.
 type Subject struct {
 	File      string // base name of <File>.crt and <File>.key
 	User      string
-	Group     string // one of Kubernetes' groups, such as system:masters
+	Group     string // a Kubernetes group, such as system:masters
 	Names     []string
-	Addresses []netip.Addr // makes it a server's certificate
+	Addresses []netip.Addr // if set, the certificate is for a server instead of a client
 }
 
-// newAuthority makes an authority and writes it to dir.
+// newAuthority generates a CA and writes it to dir.
 func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -63,7 +62,7 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	return &authority{certificate, key, now}, writePair(dir, "ca", der, key)
 }
 
-// issue makes one certificate and its key in dir.
+// issue writes a new certificate and its key to dir.
 func (a *authority) issue(dir string, subject Subject) error {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
 	if err != nil {
@@ -94,7 +93,7 @@ func (a *authority) issue(dir string, subject Subject) error {
 	return writePair(dir, subject.File, der, key)
 }
 
-// writePair writes a certificate and its key, readable by their owner only.
+// writePair writes a certificate and its key, readable only by their owner.
 func writePair(dir, name string, der []byte, key *ecdsa.PrivateKey) error {
 	encoded, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
@@ -110,7 +109,7 @@ func writePEM(path, kind string, data []byte) error {
 	return state.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
 }
 
-// writeServiceAccountKeys makes the pair that signs and checks the tokens of service accounts.
+// writeServiceAccountKeys generates the key pair that signs and verifies ServiceAccount tokens.
 func writeServiceAccountKeys(dir string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -130,8 +129,8 @@ func writeServiceAccountKeys(dir string) error {
 	)
 }
 
-// Ensure makes the credentials of a cluster in dir unless they are there. They appear in one rename, so
-// a crash leaves all of them or none.
+// Ensure creates a cluster's credentials in dir unless it exists. The directory is renamed into place, so a crash leaves either all files
+// or none.
 func Ensure(dir, name string, subjects []Subject, now time.Time) error {
 	if _, err := os.Stat(dir); err == nil {
 		return nil

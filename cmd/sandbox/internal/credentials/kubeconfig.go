@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Kubeconfig gives a self-contained kubeconfig whose only context is named as the cluster; file is the
-// base name of the client's certificate in dir, and server is https://host:port.
+// Kubeconfig returns a self-contained kubeconfig with one context, named after the cluster. file is the base name of the client
+// certificate in dir, and server is https://host:port.
 func Kubeconfig(dir, file, cluster, server string) (*clientcmdapi.Config, error) {
 	var data [3][]byte
 	for i, name := range []string{"ca.crt", file + ".crt", file + ".key"} {
@@ -30,7 +30,7 @@ func Kubeconfig(dir, file, cluster, server string) (*clientcmdapi.Config, error)
 	return config, nil
 }
 
-// WriteKubeconfig writes what Kubeconfig gives to path.
+// WriteKubeconfig writes the result of BuildKubeconfig to path.
 func WriteKubeconfig(path, dir, file, cluster, server string) error {
 	config, err := Kubeconfig(dir, file, cluster, server)
 	if err != nil {

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// ErrInitialised is what a second `cockroach init` is told.
+// ErrInitialised is returned by a second `cockroach init`.
 var ErrInitialised = errors.New("cluster has already been initialized")
 
-// Init is `cockroach init` sent to the pod with that UID: it starts the database and gives it its
-// id, once. The attempt is recorded either way.
+// Init simulates `cockroach init` against the pod with the given UID. Only the first call bootstraps the database, but every attempt is
+// recorded.
 func (w *World) Init(podUID string, now time.Time, newID func() string) error {
 	database, member := w.findPod(podUID)
 	if member == nil {
@@ -26,7 +26,7 @@ func (w *World) Init(podUID string, now time.Time, newID func() string) error {
 	return nil
 }
 
-// initialise makes first the first node.
+// initialise assigns the cluster ID and makes first node 1.
 func (d *Database) initialise(first *Member, now time.Time, newID func() string) {
 	d.ClusterID = newID()
 	d.Inits = append(d.Inits, Init{At: now, Target: first.Name(), Accepted: true})
@@ -36,28 +36,27 @@ func (d *Database) initialise(first *Member, now time.Time, newID func() string)
 	}
 }
 
-// admit gives a node its id.
 func (d *Database) admit(member *Member) {
 	member.NodeID = d.NextID
 	d.NextID++
 }
 
-// Live tells whether the node takes part: it has joined and not left, runs, and its start-up delay is over.
+// Live reports whether the node has joined, is not decommissioned, is running and is past its start delay.
 func (m *Member) Live(now time.Time) bool {
 	return m.NodeID > 0 && !m.Left && m.PodUID != "" && !now.Before(m.ReadyAt)
 }
 
-// Dead tells whether the node is down for so long that the database has replaced it.
+// Dead reports whether the node has been down long enough for its ranges to be re-replicated.
 func (m *Member) Dead(settings Settings, now time.Time) bool {
 	return m.PodUID == "" && now.Sub(m.DownSince) >= settings.DeadAfter
 }
 
-// Nodes are the members that have joined and not left, by node id.
+// Nodes returns the members that have joined and are not decommissioned, sorted by node ID.
 func (d *Database) Nodes() []*Member {
 	return slices.DeleteFunc(d.Remembered(), func(m *Member) bool { return m.Left })
 }
 
-// Remembered are all members that have ever joined, by node id.
+// Remembered returns all members that have ever joined, sorted by node ID.
 func (d *Database) Remembered() []*Member {
 	var nodes []*Member
 	for _, member := range d.Members {
@@ -69,7 +68,6 @@ func (d *Database) Remembered() []*Member {
 	return nodes
 }
 
-// knows tells whether any of the names is one of the database's.
 func (d *Database) knows(names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		_, found := slices.BinarySearch(d.Names, name)
@@ -77,14 +75,13 @@ func (d *Database) knows(names []string) bool {
 	})
 }
 
-// addNames notes seeds and advertised names.
 func (d *Database) addNames(names []string) {
 	d.Names = append(d.Names, names...)
 	slices.Sort(d.Names)
 	d.Names = slices.Compact(d.Names)
 }
 
-// absorb takes over an uninitialised database, which is left empty with number 0.
+// absorb takes the members of an uninitialised database, and resets that database to the zero value.
 func (d *Database) absorb(other *Database) {
 	d.Members = append(d.Members, other.Members...)
 	d.Inits = append(d.Inits, other.Inits...)
@@ -93,27 +90,27 @@ func (d *Database) absorb(other *Database) {
 	*other = Database{}
 }
 
-// tidy drops nodes that never joined and have no disk any more, and forgets a database without disks.
+// tidy removes the members that never joined and whose volume is deleted. It marks the database deleted if no volumes remain.
 func (d *Database) tidy() {
 	d.Members = slices.DeleteFunc(d.Members, func(m *Member) bool { return m.NodeID == 0 && m.Disk == "" })
 	d.Forgotten = !slices.ContainsFunc(d.Members, func(m *Member) bool { return m.Disk != "" })
 }
 
-// Reach is what a client finds at a name.
+// Reach is the outcome of connecting to a node.
 type Reach int
 
-// What a client can find.
+// Results of Dial and DialPod.
 const (
-	NoSuchHost Reach = iota // the name is nobody's
-	Refused                 // a known replica that does not run
-	Silent                  // one that the network keeps from the client
-	Waiting                 // it runs, but has not joined, or has left: SQL gets no answer
-	NoQuorum                // it has joined, but the database cannot work
-	ServesSQL               // all is well
+	NoSuchHost Reach = iota // no node has that name
+	Refused                 // the node is known, but not running
+	Silent                  // the network blocks the connection
+	Waiting                 // running, but still starting or decommissioned: SQL times out
+	NoQuorum                // joined, but the database has lost quorum
+	ServesSQL               // healthy
 )
 
-// Dial finds the replica with that advertised name, pod IP or pod name. Only databases that podUID's
-// replica could know are looked at when several use the same name: its own first.
+// Dial connects to the replica with the given advertised name or pod IP. If several databases use that name, it prefers the calling pod's
+// database.
 func (w *World) Dial(host, fromPodUID string, now time.Time) (*Database, *Member, Reach) {
 	own, client := w.findPod(fromPodUID)
 	databases := slices.Clone(w.Databases)
@@ -139,7 +136,7 @@ func (w *World) Dial(host, fromPodUID string, now time.Time) (*Database, *Member
 	return nil, nil, NoSuchHost
 }
 
-// DialPod finds the replica in that pod, as a client on localhost does.
+// DialPod connects to the replica in the given pod, as a client on localhost does.
 func (w *World) DialPod(podUID string, now time.Time) (*Database, *Member, Reach) {
 	database, member := w.findPod(podUID)
 	if member == nil {
@@ -148,7 +145,7 @@ func (w *World) DialPod(podUID string, now time.Time) (*Database, *Member, Reach
 	return database, member, w.reach(database, member, now)
 }
 
-// reach judges a replica that runs.
+// reach returns the result of connecting to a running replica.
 func (w *World) reach(database *Database, member *Member, now time.Time) Reach {
 	switch {
 	case !member.Live(now):
@@ -160,5 +157,5 @@ func (w *World) reach(database *Database, member *Member, now time.Time) Reach {
 	}
 }
 
-// Connects tells whether a TCP connection succeeds, which is enough for `cockroach init`.
+// Connects reports whether the TCP connection succeeded, which is enough for `cockroach init`.
 func (r Reach) Connects() bool { return r >= Waiting }

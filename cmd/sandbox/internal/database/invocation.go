@@ -10,28 +10,27 @@ import (
 	"k8s.io/kubernetes/third_party/forked/golang/expansion"
 )
 
-// defaultPort is CockroachDB's for SQL and between nodes.
+// defaultPort is CockroachDB's port for SQL and inter-node traffic.
 const defaultPort = "26257"
 
-// Invocation is how a container starts CockroachDB.
+// Invocation is a container's parsed `cockroach start` command.
 type Invocation struct {
 	Container  string
 	Host       string   // advertised host
 	Port       string   // advertised port
 	Seeds      []string // host names of --join, without ports
 	Locality   string
-	StoreClaim string // name of the claim that its data lies on; empty if there is none
+	StoreClaim string // name of the data PVC; empty if there is none
 	Build      string // the image's tag
 	SingleNode bool
-	CertsDir   string // empty: it runs without certificates
+	CertsDir   string // empty if the node runs without TLS
 
 	ClusterName  string
 	LocalityFile string
 }
 
-// FindInvocation finds the container of a pod that starts CockroachDB: `cockroach start …`, also
-// in a shell's script, or `start … --join …` for an image whose entry point is cockroach. Variables
-// are expanded as the kubelet expands them, with podIP and hostIP for fieldRefs to the status.
+// FindInvocation finds the container that starts CockroachDB: `cockroach start …`, directly or in a shell script, or `start … --join …`
+// for an image whose entry point is cockroach. It expands variables as the kubelet does, and uses podIP and hostIP for status fieldRefs.
 func FindInvocation(pod *corev1.Pod, podIP, hostIP string) (Invocation, bool) {
 	for i := range pod.Spec.Containers {
 		container := &pod.Spec.Containers[i]
@@ -51,8 +50,8 @@ func FindInvocation(pod *corev1.Pod, podIP, hostIP string) (Invocation, bool) {
 	return Invocation{}, false
 }
 
-// commandLine is the container's command and arguments with variables expanded; of a shell's script it is
-// the command that starts the database.
+// commandLine returns the container's command and arguments with variables expanded. For a shell script, it returns the command in the
+// script that starts the database.
 func commandLine(pod *corev1.Pod, container *corev1.Container, podIP, hostIP string) []string {
 	env := environment(pod, container, podIP, hostIP)
 	mapping := expansion.MappingFuncFor(env)
@@ -68,13 +67,13 @@ func commandLine(pod *corev1.Pod, container *corev1.Container, podIP, hostIP str
 
 func isShell(command string) bool {
 	switch path.Base(command) {
-	case "sh", "bash", "ash", "dash", "shell": // the last is what the entry point of CockroachDB's image takes for one
+	case "sh", "bash", "ash", "dash", "shell": // the entry point of the CockroachDB image accepts "shell"
 		return true
 	}
 	return false
 }
 
-// environment resolves the container's variables in order, each with those before it, as the kubelet does.
+// environment resolves the variables in order, as the kubelet does, so each can refer only to earlier ones.
 func environment(pod *corev1.Pod, container *corev1.Container, podIP, hostIP string) map[string]string {
 	env := map[string]string{}
 	for _, variable := range container.Env {
@@ -87,7 +86,7 @@ func environment(pod *corev1.Pod, container *corev1.Container, podIP, hostIP str
 	return env
 }
 
-// fieldValue is what a fieldRef comes to. A label that is missing comes to nothing, without an error.
+// fieldValue returns "" for a missing label.
 func fieldValue(pod *corev1.Pod, field, podIP, hostIP string) string {
 	switch field {
 	case "status.podIP", "status.podIPs":
@@ -106,7 +105,7 @@ func fieldValue(pod *corev1.Pod, field, podIP, hostIP string) string {
 	return value
 }
 
-// findStart gives the place of the start command among the words, or -1.
+// findStart returns the index of start or start-single-node in words, or -1.
 func findStart(words []string) int {
 	joins := false
 	for i, word := range words {
@@ -121,7 +120,7 @@ func findStart(words []string) int {
 	return -1
 }
 
-// readFlags reads what matters of the flags after `start`, and gives the store's path.
+// readFlags parses the relevant flags of `cockroach start` and returns the store's path.
 func (v *Invocation) readFlags(words []string) (store string) {
 	for i := 0; i < len(words); i++ {
 		name, value, inline := strings.Cut(strings.TrimPrefix(words[i], "--"), "=")
@@ -165,7 +164,7 @@ func (v *Invocation) Validate() error {
 	return nil
 }
 
-// setAddress reads HOST or HOST:PORT.
+// setAddress parses HOST or HOST:PORT.
 func (v *Invocation) setAddress(value string) {
 	host, port, hasPort := strings.Cut(value, ":")
 	if host != "" {
@@ -176,7 +175,7 @@ func (v *Invocation) setAddress(value string) {
 	}
 }
 
-// storePath reads PATH or path=PATH,size=…
+// storePath parses PATH or path=PATH,size=…
 func storePath(value string) string {
 	for field := range strings.SplitSeq(value, ",") {
 		if after, ok := strings.CutPrefix(field, "path="); ok {
@@ -186,7 +185,7 @@ func storePath(value string) string {
 	return value
 }
 
-// storeClaim is the claim mounted where the store lies, or the only mounted claim.
+// storeClaim returns the PVC that contains the store. It falls back to one mounted at cockroach-data, then to the first mounted PVC.
 func storeClaim(pod *corev1.Pod, container *corev1.Container, store string) string {
 	claims := map[string]string{}
 	for _, volume := range pod.Spec.Volumes {
@@ -217,7 +216,7 @@ func hostname(pod *corev1.Pod) string {
 	return pod.Name
 }
 
-// fqdn is what `hostname -f` says in the pod; the cluster's domain is cluster.local.
+// fqdn returns the output of `hostname -f` in the pod, assuming the cluster domain cluster.local.
 func fqdn(pod *corev1.Pod) string {
 	if pod.Spec.Subdomain == "" {
 		return hostname(pod)
@@ -225,7 +224,7 @@ func fqdn(pod *corev1.Pod) string {
 	return hostname(pod) + "." + pod.Spec.Subdomain + "." + pod.Namespace + ".svc.cluster.local"
 }
 
-// imageTag is the part after the last colon of an image's name, without a digest.
+// imageTag ignores any digest and defaults to "latest".
 func imageTag(image string) string {
 	image, _, _ = strings.Cut(image, "@")
 	name := image[strings.LastIndex(image, "/")+1:]

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// databasePod is a pod of StatefulSet bank on a node in zone us-east1-b.
+// databasePod returns a pod of StatefulSet bank in zone us-east1-b.
 func databasePod(container corev1.Container) *corev1.Pod {
 	container.Name = "db"
 	if container.Image == "" {

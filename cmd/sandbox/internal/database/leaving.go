@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// The memberships of a node (cockroachlabs.com, "Node Shutdown").
+// Membership states of a node (cockroachlabs.com, "Node Shutdown").
 const (
 	Active          = "active"
 	Decommissioning = "decommissioning"
 	Decommissioned  = "decommissioned"
 )
 
-// Copies is how many replicas of ranges a node has that stays.
+// Copies is the number of range replicas on an active node.
 const Copies = 52
 
-// FreshVoters are those of a new database (pkg/config/zonepb, DefaultZoneConfig).
+// FreshVoters is the replication factor of a new database (pkg/config/zonepb, DefaultZoneConfig).
 const FreshVoters = 3
 
-// heardOfFor is how long the others pass on the address of a node that is silent (pkg/gossip, NodeDescriptorTTL).
+// heardOfFor is how long an unreachable node's address stays in gossip (pkg/gossip, NodeDescriptorTTL).
 const heardOfFor = 2 * time.Hour
 
-// Membership says whether the node stays, hands its copies over, or has left.
+// Membership returns the node's membership state.
 func (m *Member) Membership() string {
 	switch {
 	case m.Left:
@@ -33,7 +33,7 @@ func (m *Member) Membership() string {
 	return Active
 }
 
-// Holds is how many copies the ranges count on this node, whether it runs or not.
+// Holds returns the number of range replicas assigned to the node, whether or not it is running.
 func (m *Member) Holds(settings Settings, now time.Time) int {
 	if m.Left || m.Dead(settings, now) || m.Draining && m.Emptied {
 		return 0
@@ -48,13 +48,13 @@ func (m *Member) Holds(settings Settings, now time.Time) int {
 	return int((Copies*left + settings.HandOverFor - 1) / settings.HandOverFor)
 }
 
-// HeardOf tells whether the others still pass on where the node is.
+// HeardOf reports whether the other nodes still gossip this node's address.
 func (m *Member) HeardOf(now time.Time) bool {
 	return m.PodUID != "" || now.Sub(m.DownSince) < heardOfFor
 }
 
-// Blocked tells whether some copies would have no other place if these nodes left, and how many nodes could take any. A range makes
-// do with fewer voters than it is to have if there are not that many nodes, but with an odd number, and with no fewer than three
+// Blocked reports whether some range replicas could not be moved off the target nodes, and how many live nodes would remain. If fewer
+// nodes than voters remain, a range needs the largest odd number of voters that fits, but at least three
 // (pkg/kv/kvserver/allocator/allocatorimpl, GetNeededVoters).
 func (v View) Blocked(leaving []*Member) (blocked bool, takers int) {
 	staying, constrained := 0, v.database.RequiredRegion != ""
@@ -79,7 +79,7 @@ func (v View) holdAny(nodes []*Member) bool {
 	return slices.ContainsFunc(nodes, func(m *Member) bool { return m.Holds(v.world.Settings, v.now) > 0 })
 }
 
-// Decommission lets nodes begin to hand their copies over, unless they have begun already.
+// Decommission starts moving range replicas off those nodes that are still active.
 func (v View) Decommission(nodes []*Member) {
 	for _, m := range nodes {
 		if m.Membership() == Active {
@@ -88,7 +88,8 @@ func (v View) Decommission(nodes []*Member) {
 	}
 }
 
-// Dismiss ends the membership of nodes if none of them has a copy left, and tells whether it did. The database never does that by itself.
+// Dismiss marks the nodes decommissioned if none has range replicas left, and reports whether it did. The database never does this
+// automatically.
 func (v View) Dismiss(nodes []*Member) bool {
 	if v.holdAny(nodes) {
 		return false

@@ -9,8 +9,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// startInScript is the command of a shell's script that starts CockroachDB, as the words that the shell would
-// pass; none where there is no such command, or the script is broken.
+// startInScript returns the expanded words of the command that starts CockroachDB. It returns nil if the script has no such command or
+// cannot be parsed.
 func startInScript(script string, pod *corev1.Pod, env map[string]string) []string {
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
@@ -32,7 +32,7 @@ func startInScript(script string, pod *corev1.Pod, env map[string]string) []stri
 	return start
 }
 
-// expandWords leaves out what only a running shell could tell.
+// expandWords omits the words that only a running shell could expand.
 func expandWords(config *expand.Config, words []*syntax.Word) []string {
 	var out []string
 	for _, word := range words {
@@ -43,8 +43,7 @@ func expandWords(config *expand.Config, words []*syntax.Word) []string {
 	return out
 }
 
-// answer writes what a command in a script prints: the pod's name, which manifests of CockroachDB ask for, and
-// nothing for any other command, since none is run.
+// answer writes the output of `hostname` or `hostname -f`, which CockroachDB manifests use. Other commands are not run and print nothing.
 func answer(out io.Writer, command *syntax.CmdSubst, pod *corev1.Pod) error {
 	var text strings.Builder
 	for _, statement := range command.Stmts {

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// systemVoters is how many voters the database's own ranges have (pkg/config/zonepb/zone.go, DefaultSystemZoneConfig).
+// systemVoters is the replication factor of system ranges (pkg/config/zonepb/zone.go, DefaultSystemZoneConfig).
 const systemVoters = 5
 
-// dialledBack tells whether the nodes reach a new one at the name that it advertises. They try that before they answer it
+// dialledBack reports whether the existing nodes can connect back to a new node. They verify this before they accept its connection
 // (pkg/rpc/context.go, VerifyDialback).
 func (w *World) dialledBack(d *Database, m *Member) bool {
 	local := strings.HasSuffix(m.host(), "."+m.Namespace+".svc.cluster.local")
 	elsewhere := slices.ContainsFunc(d.Nodes(), func(other *Member) bool {
-		// a cluster's DNS answers for its own namespaces, whoever else has one of that name
+		// A cluster-local name resolves within the caller's cluster if that cluster has the same namespace.
 		return other.PodUID != "" && (other.host() == m.host() || local && other.Cluster != m.Cluster && other.Namespace == m.Namespace)
 	})
 	return !elsewhere && (w.Certified == nil || w.Certified(m.Replica, m.host()))
 }
 
-// Advertised returns the name that a node advertises, for another one by which the others of its database find it: POD.CLUSTER.ZONE, or
-// the seed join-N.ZONE, which is played as the N-th node. Any other name is returned as it is.
+// Advertised maps POD.CLUSTER.ZONE, or the seed name join-N.ZONE of the Nth node, to that node's advertised host. It returns any other
+// name unchanged.
 func (w *World) Advertised(host, fromPodUID string) string {
 	d, _ := w.findPod(fromPodUID)
 	if d == nil || len(d.Nodes()) == 0 || slices.ContainsFunc(d.Members, func(m *Member) bool { return m.host() == host }) {
@@ -41,8 +41,8 @@ func (w *World) Advertised(host, fromPodUID string) string {
 	return host
 }
 
-// Unspread is how many ranges would lose their quorum with one region. They move from when it is first seen that the nodes have the places
-// for it, and take as long as a node that leaves.
+// Unspread returns how many ranges would lose quorum if one region failed. Rebalancing starts at the first call that finds enough nodes
+// in enough regions, and takes as long as a decommission.
 func (w *World) Unspread(d *Database, now time.Time) int {
 	if !d.hasPlaces(systemVoters) || !d.hasPlaces(max(d.Voters, FreshVoters)) {
 		d.SpreadsSince = time.Time{}
@@ -54,7 +54,7 @@ func (w *World) Unspread(d *Database, now time.Time) int {
 	return (&Member{Replica: Replica{PodUID: "any"}, LeavesSince: d.SpreadsSince}).Holds(w.Settings, now)
 }
 
-// hasPlaces tells whether a range can have its voters so that no region has half of them. A node without a region is no such place.
+// hasPlaces reports whether the voters can be placed so that every region has fewer than half. Nodes without a region do not count.
 func (d *Database) hasPlaces(voters int) bool {
 	nodes := d.Nodes()
 	if len(nodes) < voters {

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// local is a replica with the name that only its own cluster knows, as the vendor's manifests have it.
+// local advertises a cluster.local name, as the upstream manifests do.
 func local(cluster string, n int) Replica {
 	r := replica("db", cluster, n, fmt.Sprint(cluster, n), fmt.Sprint("disk-", cluster, n))
 	r.Address = r.Pod + ".bank.bank.svc.cluster.local:26257"
 	return r
 }
 
-// inZone is one with its name in the zone, and its region.
+// inZone advertises a name in the shared DNS zone, and has a region.
 func inZone(cluster string, n int) Replica {
 	r := replica("db", cluster, n, fmt.Sprint(cluster, n), fmt.Sprint("disk-", cluster, n))
 	r.Locality = "region=" + cluster
 	return r
 }
 
-// oneCluster is a database of three nodes in usw1.
+// oneCluster returns an initialised database with three nodes in usw1.
 func oneCluster(t *testing.T, named func(string, int) Replica) *World {
 	t.Helper()
 	w := newWorld()

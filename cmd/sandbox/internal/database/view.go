@@ -5,28 +5,27 @@ import (
 	"time"
 )
 
-// View is a database as one of its members sees it at a moment.
+// View is a database as one of its members observes it at a given time.
 type View struct {
 	world    *World
 	database *Database
-	from     *Member // nil: somebody whom no network keeps from any
+	from     *Member // nil for an observer that can reach all nodes
 	now      time.Time
 }
 
-// View of a database that a member has.
+// View returns the database as observed by the member from, which may be nil.
 func (w *World) View(d *Database, from *Member, now time.Time) View { return View{w, d, from, now} }
 
-// apart tells whether the network keeps two members from each other.
 func (w *World) apart(a, b *Member) bool {
 	return a != b && w.Apart != nil && w.Apart(a.Replica, b.Replica)
 }
 
-// Live tells whether a node takes part, and is heard of.
+// Live reports whether the node is live and reachable from the observer.
 func (v View) Live(m *Member) bool {
 	return m.Live(v.now) && (v.from == nil || !v.world.apart(v.from, m))
 }
 
-// Quorate tells whether most nodes live that have copies.
+// Quorate reports whether a majority of the nodes with range replicas are live.
 func (v View) Quorate() bool {
 	live, all := 0, 0
 	for _, member := range v.database.Members {
@@ -41,8 +40,7 @@ func (v View) Quorate() bool {
 	return live*2 > all
 }
 
-// UnderReplicated tells whether some ranges lack a replica: a node is down and not yet replaced, or
-// came back a moment ago and is still catching up.
+// UnderReplicated reports whether a node is down and not yet replaced, or has just restarted and is still catching up.
 func (v View) UnderReplicated() bool {
 	settings := v.world.Settings
 	return slices.ContainsFunc(v.database.Members, func(m *Member) bool {

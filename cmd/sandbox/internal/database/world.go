@@ -1,9 +1,8 @@
-// Package database is the played CockroachDB: which node is which disk, who has joined, who lives,
-// what is under-replicated. It is pure: time comes in, and it is told what pods and disks do.
+// Package database simulates CockroachDB's membership, liveness and replication state. It does no I/O: callers pass in the time and
+// report changes to pods and volumes. Start with [Simulation].
 //
-// The rules are CockroachDB's own as far as an orchestrator sees them: a node is its disk, and keeps
-// its id when a pod comes back with that disk; an empty disk joins the cluster that its seeds name;
-// nothing is ready before the one `cockroach init`.
+// It follows CockroachDB as far as an orchestrator can observe. A node's identity is stored on its volume, so the node ID survives a pod
+// restart. A node with an empty volume joins the cluster that its seeds belong to. No node is ready before `cockroach init`.
 package database
 
 import (
@@ -13,86 +12,84 @@ import (
 	"time"
 )
 
-// World is every database that is played in a sandbox. Replicas belong to the same database when
-// their seeds overlap. The zero value is an empty world. Not safe for concurrent use.
+// World holds all simulated databases of a sandbox. Replicas belong to the same database if their seeds overlap. The zero value is ready
+// to use. It is not safe for concurrent use.
 type World struct {
 	Databases []*Database `json:"databases"`
 	Settings  Settings    `json:"settings"`
-	// Apart tells whether a network keeps two replicas from each other; nil: none does.
+	// Apart reports whether the network separates two replicas. If it is nil, all replicas can connect.
 	Apart func(a, b Replica) bool `json:"-"`
-	// Certified tells whether a replica's certificate holds for a name, or it needs none; nil: all do.
+	// Certified reports whether a replica's certificate is valid for host, or none is needed. If it is nil, all are valid.
 	Certified func(r Replica, host string) bool `json:"-"`
 }
 
-// Settings are how long the database takes to get over things.
+// Settings are the database's simulated delays.
 type Settings struct {
-	// UnderReplicatedFor is how long ranges stay under-replicated after a node came back.
+	// UnderReplicatedFor is how long ranges stay under-replicated after a node restarts.
 	UnderReplicatedFor time.Duration `json:"under_replicated_for_ns"`
-	// DeadAfter is how long a node is down before its replicas are made anew elsewhere (CockroachDB's
-	// server.time_until_store_dead, 5 minutes).
+	// DeadAfter is how long a node must be down before its ranges are re-replicated (server.time_until_store_dead, by default 5 minutes).
 	DeadAfter time.Duration `json:"dead_after_ns"`
-	// HandOverFor is how long a node that is decommissioned takes to hand all its copies to the others.
+	// HandOverFor is how long a decommissioning node takes to move all its range replicas.
 	HandOverFor time.Duration `json:"hand_over_for_ns"`
 }
 
 // Database is one CockroachDB cluster.
 type Database struct {
-	Number    int       `json:"number"`               // in the order in which they appeared, from 1
+	Number    int       `json:"number"`               // in order of creation, from 1
 	ClusterID string    `json:"cluster_id,omitempty"` // empty until initialised
 	Names     []string  `json:"names"`                // every seed and advertised host, sorted
-	Inits     []Init    `json:"inits"`                // accepted and refused, in order
+	Inits     []Init    `json:"inits"`                // accepted and rejected, in order
 	Members   []*Member `json:"members"`
-	// Forgotten says that every disk is gone: nobody can join it again.
+	// Forgotten means that all volumes have been deleted, so no node can join again.
 	Forgotten bool `json:"forgotten,omitempty"`
 	NextID    int  `json:"next_id"`
-	// Voters of all data without a rule of its own; 0: the three of a new database.
+	// Voters is the replication factor of RANGE default; 0 means DefaultVoterCount.
 	Voters int `json:"voters,omitempty"`
-	// SpreadsSince is when its ranges began to move into all regions; zero: they cannot.
+	// SpreadsSince is when ranges started to spread across regions; zero if they cannot.
 	SpreadsSince time.Time `json:"spreads_since,omitzero"`
-	// Version of the data, such as 25.4. It follows the nodes unless it is held.
+	// Version is the cluster version, such as 25.4. It follows the nodes' version unless finalization is blocked.
 	Version string `json:"version,omitempty"`
 	Held    string `json:"held,omitempty"`
-	// ByHand: cluster.auto_upgrade.enabled is false, so that the data keeps its version until it is told.
+	// ByHand means that cluster.auto_upgrade.enabled is false, so upgrades must be finalized manually.
 	ByHand bool `json:"by_hand,omitempty"`
-	// Untold: diagnostics.reporting.enabled is false. Played databases have an Enterprise Free licence, under which no
-	// upgrade is finalized then.
-	Untold bool `json:"untold,omitempty"`
-	// DefaultDBDropped: database defaultdb has been dropped.
+	// Untold means that diagnostics.reporting.enabled is false. This blocks finalization under the Enterprise Free licence that simulated
+	// databases have.
+	Untold           bool `json:"untold,omitempty"`
 	DefaultDBDropped bool `json:"defaultdb_dropped,omitempty"`
-	// RequiredRegion is the region in which a constraint of RANGE default requires a replica; empty: none.
+	// RequiredRegion is the region in which a constraint of RANGE default requires a replica, if any.
 	RequiredRegion string `json:"required_region,omitempty"`
-	// DrainWait is the setting server.shutdown.drain_wait; empty: none.
+	// DrainWait is the setting server.shutdown.drain_wait; empty if unset.
 	DrainWait string `json:"drain_wait,omitempty"`
-	// BackedUp is when the latest BACKUP ended.
+	// BackedUp is when the latest BACKUP finished.
 	BackedUp time.Time `json:"backed_up,omitzero"`
-	// Audit is the table of a drill; nil: there is none.
+	// Audit holds the keys that a drill has written; nil if the table does not exist.
 	Audit map[int]bool `json:"audit"`
-	// Users and Databases are those that people made.
+	// Users and Databases were created with SQL statements.
 	Users     []string `json:"users,omitempty"`
 	Databases []string `json:"databases,omitempty"`
 }
 
-// Init is one `cockroach init` that reached a node.
+// Init records a `cockroach init` that reached a node.
 type Init struct {
 	At       time.Time `json:"at"`
-	Target   string    `json:"target"` // cluster/namespace/pod that was asked
+	Target   string    `json:"target"` // cluster/namespace/pod
 	Accepted bool      `json:"accepted"`
 }
 
-// Member is one disk, and the pod that runs on it now, if any.
+// Member is a database node: one volume, and the pod that currently uses it, if any.
 type Member struct {
 	Replica
-	NodeID    int       `json:"node_id,omitempty"` // 0 until it has joined
+	NodeID    int       `json:"node_id,omitempty"` // 0 until the node has joined
 	StartedAt time.Time `json:"started_at"`
-	ReadyAt   time.Time `json:"ready_at"` // when the start-up delay is over
+	ReadyAt   time.Time `json:"ready_at"` // end of the start delay
 	DownSince time.Time `json:"down_since"`
-	Rejoined  bool      `json:"rejoined,omitempty"` // came back after it was down
-	// LeavesSince is when it began to hand its copies over; zero: it stays. Left: it is decommissioned, and its disk is refused for ever.
+	Rejoined  bool      `json:"rejoined,omitempty"` // restarted after it had joined
+	// LeavesSince is zero for an active node. Once Decommissioned is set, the volume can never rejoin.
 	LeavesSince time.Time `json:"leaves_since,omitzero"`
 	Left        bool      `json:"left,omitempty"`
-	// Draining: the node is unready until it restarts, even if it is recommissioned.
+	// Draining keeps the node unready until it restarts, even if it is recommissioned.
 	Draining bool `json:"draining,omitempty"`
-	// Emptied: it had no replicas left when it was recommissioned. It gets none while it is draining.
+	// Emptied means that the node had no replicas when it was recommissioned. It gets none while it is draining.
 	Emptied bool `json:"emptied,omitempty"`
 }
 
@@ -101,8 +98,8 @@ type Replica struct {
 	Cluster   string `json:"cluster"`
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`
-	PodUID    string `json:"pod_uid,omitempty"` // empty while no pod runs on the disk
-	Disk      string `json:"disk,omitempty"`    // UID of its volume's first claim, or of the pod if it has none; empty once deleted
+	PodUID    string `json:"pod_uid,omitempty"` // empty while no pod uses the volume
+	Disk      string `json:"disk,omitempty"`    // UID of the volume's first PVC, or of a pod without a PVC; empty once deleted
 	Address   string `json:"address"`           // advertised host:port
 	IP        string `json:"ip"`
 	Locality  string `json:"locality"`
@@ -114,17 +111,16 @@ type Replica struct {
 	SingleNode bool     `json:"-"` // start-single-node: needs no init
 }
 
-// Name of the replica's pod for people: cluster/namespace/pod.
+// Name returns cluster/namespace/pod.
 func (r Replica) Name() string { return r.Cluster + "/" + r.Namespace + "/" + r.Pod }
 
-// host is the advertised name without the port.
 func (r Replica) host() string {
 	host, _, _ := strings.Cut(r.Address, ":")
 	return host
 }
 
-// Start tells that the pod's process runs; it answers SQL from readyAt on, if it can join. It says
-// whether anything changed.
+// Start records that the pod's process is running. The node serves SQL from readyAt, if it can join. It reports whether the state
+// changed.
 func (w *World) Start(r Replica, readyAt, now time.Time, newID func() string) bool {
 	database, member := w.findDisk(r.Disk)
 	if member != nil && member.PodUID == r.PodUID {
@@ -145,7 +141,7 @@ func (w *World) Start(r Replica, readyAt, now time.Time, newID func() string) bo
 	return true
 }
 
-// Stop tells that the pod's process has ended or is draining. It says whether anything changed.
+// Stop records that the pod's process has exited or is draining. It reports whether the state changed.
 func (w *World) Stop(podUID string, now time.Time) bool {
 	_, member := w.findPod(podUID)
 	if member == nil {
@@ -155,8 +151,7 @@ func (w *World) Stop(podUID string, now time.Time) bool {
 	return true
 }
 
-// Retain tells which pods and claims of a cluster there are, by UID: what is not among them is
-// gone. It says whether anything changed.
+// Retain takes the UIDs of a cluster's existing pods and volumes, and treats all others as deleted. It reports whether the state changed.
 func (w *World) Retain(cluster string, pods, claims map[string]bool, now time.Time) bool {
 	changed := false
 	for _, database := range w.Databases {
@@ -178,7 +173,7 @@ func (w *World) Retain(cluster string, pods, claims map[string]bool, now time.Ti
 	return changed
 }
 
-// Settle lets nodes join whose start-up delay is over, if the others reach them. It says whether anything changed.
+// Settle admits the new nodes that are past their start delay and reachable from the others. It reports whether the state changed.
 func (w *World) Settle(now time.Time) bool {
 	changed := false
 	for _, database := range w.Databases {
@@ -195,20 +190,17 @@ func (w *World) Settle(now time.Time) bool {
 	return changed
 }
 
-// Ready is what /health?ready=1 of the pod's node would say: it has joined, its start-up delay is
-// over, it does not leave, and the database has a quorum.
+// Ready simulates /health?ready=1: the pod's node is live, active and not draining, and the database has quorum.
 func (w *World) Ready(podUID string, now time.Time) bool {
 	database, member := w.findPod(podUID)
 	return member != nil && member.Live(now) && member.Membership() == Active && !member.Draining &&
 		w.View(database, member, now).Quorate()
 }
 
-// findDisk finds the member with that disk.
 func (w *World) findDisk(disk string) (*Database, *Member) {
 	return w.find(func(m *Member) bool { return disk != "" && m.Disk == disk })
 }
 
-// findPod finds the member that runs in that pod.
 func (w *World) findPod(uid string) (*Database, *Member) {
 	return w.find(func(m *Member) bool { return uid != "" && m.PodUID == uid })
 }
@@ -224,8 +216,8 @@ func (w *World) find(match func(*Member) bool) (*Database, *Member) {
 	return nil, nil
 }
 
-// databaseFor gives the database that a node with an empty disk would find through its seeds,
-// or a new one. Uninitialised databases that its seeds connect become one.
+// databaseFor returns the database that a node with an empty volume would find through its seeds, or a new one. It merges uninitialised
+// databases that the seeds connect.
 func (w *World) databaseFor(r Replica) *Database {
 	var found *Database
 	for _, database := range w.Databases {
@@ -258,7 +250,7 @@ func (w *World) nextNumber() int {
 	return highest + 1
 }
 
-// sortMembers orders members by place, so that node ids come out the same every time.
+// sortMembers sorts by cluster, namespace and ordinal, so that node IDs are deterministic.
 func (d *Database) sortMembers() {
 	sort.SliceStable(d.Members, func(i, j int) bool {
 		a, b := d.Members[i], d.Members[j]

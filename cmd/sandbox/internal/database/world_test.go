@@ -13,14 +13,13 @@ import (
 
 var epoch = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// at is the moment some milliseconds after epoch.
 func at(ms int) time.Time { return epoch.Add(time.Duration(ms) * time.Millisecond) }
 
 func newWorld() *World {
 	return &World{Settings: Settings{UnderReplicatedFor: time.Second, DeadAfter: 5 * time.Minute}}
 }
 
-// replica is pod n of a cluster, with the seeds of a database called name.
+// replica returns pod n of a cluster, with the seeds of the database called name.
 func replica(name, cluster string, n int, uid, disk string) Replica {
 	return Replica{
 		Cluster: cluster, Namespace: "bank", Pod: fmt.Sprintf("bank-%d", n), PodUID: uid, Disk: disk,
@@ -31,7 +30,7 @@ func replica(name, cluster string, n int, uid, disk string) Replica {
 
 func fixedID() string { return "11111111-2222-3333-4444-555555555555" }
 
-// three starts three replicas in two clusters, at epoch, ready at 200 ms.
+// three starts three replicas in two clusters. Their start delay ends at 200 ms.
 func three(t *testing.T) *World {
 	t.Helper()
 	w := newWorld()
@@ -47,7 +46,7 @@ func three(t *testing.T) *World {
 	return w
 }
 
-// initialised is three, initialised through pod0 at 300 ms.
+// initialised starts three nodes and initialises them through pod0 at 300 ms.
 func initialised(t *testing.T) *World {
 	t.Helper()
 	w := three(t)
@@ -251,13 +250,12 @@ func TestDialFindsRunningReplicasByNameAndAddress(t *testing.T) {
 	}
 }
 
-// TestWhateverHappens drives a world at random and checks what must always hold.
 func TestWhateverHappens(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
 		accepted, uid := 0, 0
-		running := map[string]int{} // pod UID → slot
-		known := map[string]int{}   // disk → node id
+		running := map[string]int{} // pod UID → ordinal
+		known := map[string]int{}
 		for step := range rapid.IntRange(1, 60).Draw(t, "steps") {
 			now := at(step * 100)
 			slot := rapid.IntRange(0, 5).Draw(t, "slot")
@@ -302,7 +300,7 @@ func TestWhateverHappens(t *testing.T) {
 	})
 }
 
-// checkWorld: one init at most, a node id for life and for one disk, nobody ready without running.
+// checkWorld checks that at most one init succeeds, node IDs are unique and stable, and no node is ready before init.
 func checkWorld(t *rapid.T, w *World, running map[string]int, known map[string]int, accepted int, now time.Time) {
 	if accepted > 1 {
 		t.Fatalf("%d inits were accepted", accepted)
@@ -330,7 +328,7 @@ func checkWorld(t *rapid.T, w *World, running map[string]int, known map[string]i
 	}
 }
 
-// While a network keeps one node from the two others, these go on and see it as down, and it has no quorum.
+// The two connected nodes keep quorum and see the partitioned node as down.
 func TestANetworkSplitsADatabase(t *testing.T) {
 	w := initialised(t)
 	split := true

@@ -1,5 +1,5 @@
-// Package guests knows the containers that run quorate itself: the name server inside a cluster, and the pods by which
-// `quorate preflight` looks at the network. It runs the name server as a process of this machine.
+// Package quoratepods recognises the pods that run quorate itself: in-cluster DNS servers, and the network probes of `quorate preflight`.
+// It runs each DNS server as a local process. Start with [FindDNSServer] and [StartDNSServer].
 package guests
 
 import (
@@ -11,23 +11,23 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// NameServer is how a container starts `quorate dns serve --in-cluster`.
+// NameServer describes a container that runs `quorate dns serve --in-cluster`.
 type NameServer struct {
 	Container string
 	Image     string
-	Cluster   string   // that it says it is in
+	Cluster   string   // value of --in-cluster
 	Services  []string // governing Services, as POOL=SERVICE
 	Topology  File
-	Secret    string // with the credentials for the other clusters; it may not exist yet
-	Account   string // the pod's
-	// Listen and Health are the ports on which the pod has it answer.
+	Secret    string // holds the credentials for the other clusters; may not exist yet
+	Account   string
+	// The container's ports for DNS and for health probes.
 	Listen, Health int32
 }
 
-// File is a key of a ConfigMap.
+// File refers to a key of a ConfigMap.
 type File struct{ ConfigMap, Key string }
 
-// FindNameServer finds the container of a pod that is a name server inside a cluster.
+// FindNameServer returns the configuration of the pod's in-cluster DNS server, if it runs one.
 func FindNameServer(pod *corev1.Pod) (NameServer, bool) {
 	for i := range pod.Spec.Containers {
 		container := &pod.Spec.Containers[i]
@@ -50,7 +50,7 @@ func FindNameServer(pod *corev1.Pod) (NameServer, bool) {
 	return NameServer{}, false
 }
 
-// FindProbe gives the ports on which a pod of `quorate preflight` listens; none in other pods.
+// FindProbe returns the ports on which a `quorate preflight` probe pod listens, or nil for other pods.
 func FindProbe(pod *corev1.Pod) []int32 {
 	for i := range pod.Spec.Containers {
 		words, flags := split(&pod.Spec.Containers[i])
@@ -66,8 +66,8 @@ func FindProbe(pod *corev1.Pod) []int32 {
 	return nil
 }
 
-// split gives the subcommand and the flags of a container that runs quorate; of flags those that are written --NAME=VALUE,
-// as quorate writes them in its manifests.
+// split returns the subcommand and flags of a container that runs quorate. It recognises only --NAME=VALUE, the form that quorate's
+// manifests use.
 func split(container *corev1.Container) (words []string, flags map[string][]string) {
 	line := slices.Concat(container.Command, container.Args)
 	if len(line) == 0 || path.Base(line[0]) != "quorate" {
@@ -84,7 +84,6 @@ func split(container *corev1.Container) (words []string, flags map[string][]stri
 	return words, flags
 }
 
-// mounted is what a container has in a directory.
 func mounted(pod *corev1.Pod, container *corev1.Container, dir string) *corev1.Volume {
 	for _, mount := range container.VolumeMounts {
 		if path.Clean(mount.MountPath) != path.Clean(dir) {
@@ -115,7 +114,7 @@ func last(values []string) string {
 	return values[len(values)-1]
 }
 
-// port is the last part of an address, or 0.
+// port returns the port of the flag's last value, or 0.
 func port(values []string) int32 {
 	address := last(values)
 	number, err := strconv.ParseInt(address[strings.LastIndex(address, ":")+1:], 10, 32)

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// insidePod is as quorate's manifests have it, as far as it matters.
+// insidePod contains the relevant parts of the pod in quorate's manifests.
 const insidePod = `
 metadata: {name: quorate-dns-bank-x, namespace: bank}
 spec:
@@ -88,7 +88,6 @@ spec:
 	}
 }
 
-// A program that ends at once is a name server that fails, and says why; nothing of it is left.
 func TestANameServerThatEnds(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "program")

@@ -18,36 +18,36 @@ import (
 )
 
 const (
-	askEvery = 100 * time.Millisecond // a name server, whether it is ready
+	askEvery = 100 * time.Millisecond
 	askFor   = time.Second
-	endGrace = 2 * time.Second // then it is killed
+	endGrace = 2 * time.Second // between SIGTERM and SIGKILL
 )
 
-// Server is the name server of one pod: the real program, with what the pod mounts, on ports of loopback.
+// Server is the real quorate process behind one DNS server pod. It uses the pod's mounted files and listens on loopback.
 type Server struct {
 	NameServer
 	Home
 
 	cancel context.CancelFunc
-	ended  chan struct{} // closed once the process is gone
+	ended  chan struct{} // closed when the process exits
 
 	mu      sync.Mutex
-	address string // where it answers; empty until it does
+	address string // DNS address; empty until the server is ready
 	health  string
 	ready   bool
-	failure error // why the process has ended
+	failure error
 }
 
-// The files of a name server, below its directory.
+// Names of the files in a DNS server's directory.
 const (
 	TopologyFile   = "topology.yaml"
-	KubeconfigFile = "kubeconfig" // opens its own cluster
+	KubeconfigFile = "kubeconfig" // for the server's own cluster
 	TokenFile      = "token"
 	Credentials    = "credentials"
 	LogFile        = "log"
 )
 
-// Start runs the program on the files in dir, until End. changed is called whenever Ready or Failure say something else.
+// Start runs program with the files in dir until Stop is called. It calls onChange whenever the result of IsReady or ExitError changes.
 func Start(ctx context.Context, program, dir string, server NameServer, home Home, changed func()) (*Server, error) {
 	health, err := freeAddress()
 	if err != nil {
@@ -60,11 +60,11 @@ func Start(ctx context.Context, program, dir string, server NameServer, home Hom
 	defer func() { _ = log.Close() }()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	cmd := exec.CommandContext(ctx, program, server.arguments(dir, health)...)
-	cmd.Args[0] = filepath.Join(dir, "quorate") // by which it is found after a crash (processes.From)
+	cmd.Args[0] = filepath.Join(dir, "quorate") // lets [processes.From] find it after a crash
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = endGrace
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
-	cmd.Env = []string{"HOME=" + dir, "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5"} // as the manifests do
+	cmd.Env = []string{"HOME=" + dir, "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5"} // as in the manifests
 	if err := cmd.Start(); err != nil {
 		cancel()
 		return nil, fmt.Errorf("start the DNS server: %w", err)
@@ -83,7 +83,7 @@ func Start(ctx context.Context, program, dir string, server NameServer, home Hom
 	return s, nil
 }
 
-// arguments are those of the manifests, with other places for files and ports.
+// arguments returns the manifests' arguments, with local paths and ports.
 func (n NameServer) arguments(dir, health string) []string {
 	args := []string{
 		"dns", "serve", "--in-cluster=" + n.Cluster, "--file=" + filepath.Join(dir, TopologyFile),
@@ -96,7 +96,7 @@ func (n NameServer) arguments(dir, health string) []string {
 	return args
 }
 
-// freeAddress is one of loopback on which nobody listens. If somebody is quicker, the name server ends, and is started again.
+// freeAddress returns an unused address. If another process binds it first, the DNS server exits and is restarted.
 func freeAddress() (string, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -107,7 +107,7 @@ func freeAddress() (string, error) {
 
 var serving = regexp.MustCompile(`(?m)^serving \S+ at (\S+) `)
 
-// follow waits until the name server says where it answers, and that it is ready. Once it is, it stays so.
+// follow waits until the server has logged its address and passes its readiness probe. Readiness is not checked again afterwards.
 func (s *Server) follow(ctx context.Context, log string, changed func()) {
 	client := &http.Client{Timeout: askFor}
 	tick := time.NewTicker(askEvery)
@@ -144,22 +144,22 @@ func isReady(ctx context.Context, client *http.Client, url string) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// Ready tells whether its readiness probe succeeds.
+// Ready reports whether the server has become ready and is still running.
 func (s *Server) Ready() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ready
 }
 
-// Failure is why the process has ended; nil while it runs.
+// Failure returns why the process exited, or nil while it is running.
 func (s *Server) Failure() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.failure
 }
 
-// Address is where on this machine a port of the pod answers: that of the name server, of its probes, and of the forwarder
-// beside it, which passes questions about the zone on. It is empty for other ports, and before it answers.
+// Address maps the pod's DNS, health or forwarder port to an address on this machine. The forwarder port maps to the DNS server itself.
+// It returns "" for other ports, and for the DNS ports until the server is ready.
 func (s *Server) Address(port int32) string {
 	const forwarder = 1053
 	s.mu.Lock()
@@ -173,14 +173,13 @@ func (s *Server) Address(port int32) string {
 	return ""
 }
 
-// End ends the process, and returns when it is gone.
+// End terminates the process and waits for it to exit.
 func (s *Server) End() {
 	s.cancel()
 	<-s.ended
 }
 
-// Program is the quorate that plays name servers: the one that is named, or else the one beside this program. It is empty
-// where there is none.
+// Program returns explicitPath if it is set, or else the quorate binary next to this executable. It returns "" if there is none.
 func Program(named string) string {
 	if named != "" {
 		return named
@@ -196,7 +195,7 @@ func Program(named string) string {
 	return beside
 }
 
-// Clear ends what was started below dir and is nobody's any more, and removes its files.
+// Clear kills the processes that a previous simulator started under dir, and removes dir.
 func Clear(ctx context.Context, dir string) error {
 	err := processes.End(ctx, 0, func() ([]processes.Process, error) { return processes.From(dir) })
 	if err == nil {

@@ -7,13 +7,13 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Home is what the topology says about the cluster of a name server.
+// Home is the topology's entry for the cluster in which a DNS server runs.
 type Home struct {
-	Context string         // by which the cluster is called in a kubeconfig
-	Pods    []netip.Prefix // whose questions the forwarder answers
+	Context string         // kubeconfig context
+	Pods    []netip.Prefix // clients that the forwarder serves
 }
 
-// FindHome reads it in a topology that quorate has rendered, which has all defaults written out.
+// FindHome looks up the cluster in a topology rendered by quorate, in which all defaults are explicit.
 func FindHome(topology, cluster string) (Home, error) {
 	var read struct {
 		Spec struct {
@@ -45,7 +45,7 @@ func FindHome(topology, cluster string) (Home, error) {
 	return Home{}, fmt.Errorf("the DNS server's topology has no cluster %q", cluster)
 }
 
-// Admits tells whether the forwarder answers a pod with that address.
+// Admits reports whether the address is in PodCIDRs, and may therefore query the forwarder.
 func (h Home) Admits(address netip.Addr) bool {
 	for _, prefix := range h.Pods {
 		if prefix.Contains(address) {

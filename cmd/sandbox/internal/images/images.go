@@ -1,5 +1,5 @@
-// Package images makes container images from static binaries, without a registry or a builder: an OCI
-// image layout (image-spec v1.1) in one tar file, as `ctr images import` reads it.
+// Package images builds container images from static binaries, without a registry or an image builder. An image is an OCI image layout
+// (image-spec v1.1) in one tar file, as `ctr images import` expects. Start with [WriteArchive].
 package images
 
 import (
@@ -17,12 +17,12 @@ import (
 	"time"
 )
 
-// BinaryDir is where the binaries are in an image; PATH has it alone.
+// BinaryDir contains an image's binaries, and is the only directory in its PATH.
 const BinaryDir = "/usr/local/bin"
 
-// Write makes the image ref at file, from scratch: the given static binaries in BinaryDir, the first
-// one as entry point, an empty /tmp, and the users root and nonroot (65532). It has no shell. The same
-// binaries give the same bytes. A failure leaves no file.
+// Write builds the image ref from scratch and writes it to file. The image contains the static binaries in BinaryDir, with the first as
+// entry point, an empty /tmp, and the users root and nonroot (65532). It has no shell. The output is reproducible, and a failure leaves
+// no file.
 func Write(file, ref string, binaries ...string) error {
 	if len(binaries) == 0 {
 		return fmt.Errorf("build image %s: no binary specified", ref)
@@ -59,7 +59,6 @@ func write(file, ref string, binaries []string) (err error) {
 	return writeLayout(temp, ref, described, layer, path.Join(BinaryDir, filepath.Base(binaries[0])))
 }
 
-// descriptor is the OCI content descriptor.
 type descriptor struct {
 	MediaType   string            `json:"mediaType"`
 	Digest      string            `json:"digest"`
@@ -73,8 +72,7 @@ type platform struct {
 	OS           string `json:"os"`
 }
 
-// writeLayer fills the file system and says what the layer is: an uncompressed one, since it never
-// leaves the machine.
+// writeLayer writes the root file system and returns its descriptor. The layer is uncompressed, because it never leaves this machine.
 func writeLayer(to io.Writer, binaries []string) (descriptor, error) {
 	sum := sha256.New()
 	size := &counter{}
@@ -106,7 +104,6 @@ func writeLayer(to io.Writer, binaries []string) (descriptor, error) {
 	}, nil
 }
 
-// addBinary streams one executable into the layer.
 func addBinary(out *tar.Writer, binary string) error {
 	file, err := os.Open(binary)
 	if err != nil {
@@ -137,8 +134,7 @@ func add(out *tar.Writer, name string, mode int64, data []byte) error {
 	return err
 }
 
-// writeLayout writes the image layout: the layer, a configuration, a manifest and the index that
-// names them.
+// writeLayout writes the layer, the image configuration, the manifest and the index.
 func writeLayout(to io.Writer, ref string, layer descriptor, content *os.File, entrypoint string) error {
 	config := map[string]any{
 		"architecture": runtime.GOARCH, "os": "linux",
@@ -192,7 +188,6 @@ func addLayer(out *tar.Writer, layer descriptor, content *os.File) error {
 	return err
 }
 
-// describe encodes a document and says what it is.
 func describe(mediaType string, document any) ([]byte, descriptor, error) {
 	data, err := json.Marshal(document)
 	if err != nil {
@@ -202,10 +197,8 @@ func describe(mediaType string, document any) ([]byte, descriptor, error) {
 	return data, descriptor{MediaType: mediaType, Digest: "sha256:" + hex.EncodeToString(sum[:]), Size: int64(len(data))}, nil
 }
 
-// blob is a content's place in the layout.
 func blob(d descriptor) string { return path.Join("blobs", "sha256", d.Digest[len("sha256:"):]) }
 
-// counter counts bytes.
 type counter struct{ bytes int64 }
 
 // Write never fails.

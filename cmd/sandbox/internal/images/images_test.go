@@ -23,7 +23,6 @@ func binary(t *testing.T, name, content string) string {
 	return file
 }
 
-// read gives the files of a tar.
 func read(t *testing.T, data []byte) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}

@@ -8,13 +8,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// volumePrefix and the UID of the claim that a volume was made for are its name.
+// volumePrefix precedes the UID of the PVC in the name of a provisioned PV.
 const volumePrefix = "pvc-"
 
-// diskIn identifies what is on a volume, whichever claim has it.
+// diskIn identifies the data on a PV, regardless of which PVC it is bound to.
 func diskIn(volume string) string { return strings.TrimPrefix(volume, volumePrefix) }
 
-// diskOf gives the disk of a claim, or nothing if the claim is not there or has no volume yet.
+// diskOf returns a function that maps a PVC name to its disk ID, or to "" if the PVC is missing or unbound.
 func (w *work) diskOf(namespace string) func(string) types.UID {
 	return func(name string) types.UID {
 		claim, err := w.claimLister.PersistentVolumeClaims(namespace).Get(name)
@@ -25,10 +25,10 @@ func (w *work) diskOf(namespace string) func(string) types.UID {
 	}
 }
 
-// disks are those that claims have, and those that outlive their claims.
+// disks returns the disk IDs of bound PVCs and of PVs with the Retain reclaim policy.
 func (w *work) disks() map[string]bool {
 	disks := map[string]bool{}
-	claims, _ := w.claimLister.List(labels.Everything()) // listers over a cache do not fail
+	claims, _ := w.claimLister.List(labels.Everything()) // Cache-backed listers never fail.
 	for _, claim := range claims {
 		disks[diskIn(claim.Spec.VolumeName)] = true
 	}

@@ -26,7 +26,7 @@ func TestAVolumeHasTheReclaimPolicyOfItsClass(t *testing.T) {
 	}
 }
 
-// Data is on the volume: another claim that gets it has that data, and it lasts without any claim if the volume is retained.
+// Data belongs to the PV: it is visible to any PVC that binds the PV, and a retained PV keeps it without a PVC.
 func TestDataFollowsItsVolume(t *testing.T) {
 	volume := func(name string, policy corev1.PersistentVolumeReclaimPolicy) *corev1.PersistentVolume {
 		return &corev1.PersistentVolume{

@@ -21,12 +21,11 @@ import (
 )
 
 const (
-	execIdle     = 4 * time.Hour    // as the kubelet's default
-	execCreation = 30 * time.Second // as the kubelet's default
+	execIdle     = 4 * time.Hour    // the kubelet's default
+	execCreation = 30 * time.Second // the kubelet's default
 )
 
-// handler answers what an API server asks the kubelets of a cluster's nodes: exec and logs. The
-// paths are those of k8s.io/kubernetes/pkg/kubelet/server.
+// handler serves exec, port-forward and logs for all nodes of the cluster. The paths match k8s.io/kubernetes/pkg/kubelet/server.
 func (s *session) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") })
@@ -38,7 +37,7 @@ func (s *session) handler() http.Handler {
 	return mux
 }
 
-// serveExec runs a command in a played container, over whichever protocol the caller speaks.
+// serveExec runs a command in a simulated container, over any supported streaming protocol.
 func (s *session) serveExec(w http.ResponseWriter, r *http.Request) {
 	options, err := remotecommand.NewOptions(r)
 	if err != nil {
@@ -55,7 +54,7 @@ func (s *session) serveExec(w http.ResponseWriter, r *http.Request) {
 		r.URL.Query()["command"], options, execIdle, execCreation, remotecommand.SupportedStreamingProtocols)
 }
 
-// runningContainer finds the pod of a request, whose container must run.
+// runningContainer returns the pod that the request names, or an error if the requested container is not running.
 func (s *session) runningContainer(r *http.Request) (*corev1.Pod, error) {
 	pod, err := s.pod(r.PathValue("namespace"), r.PathValue("pod"))
 	if err != nil {
@@ -69,8 +68,7 @@ func (s *session) runningContainer(r *http.Request) (*corev1.Pod, error) {
 	return nil, fmt.Errorf("container not found (%q)", r.PathValue("container"))
 }
 
-// execution runs commands in one pod. No process is started on the machine: the few programs that a
-// played container has are answered here.
+// execution simulates the few programs that a container provides. It never runs the requested command on this machine.
 type execution struct {
 	player    *Player
 	session   *session
@@ -80,7 +78,7 @@ type execution struct {
 
 var _ remotecommand.Executor = execution{}
 
-// ExecInContainer answers a command; its exit code travels as the kubelet's does.
+// ExecInContainer simulates a command, and returns a non-zero exit code as an error, as the kubelet does.
 func (e execution) ExecInContainer(
 	ctx context.Context, _, _, _ string, argv []string, stdin io.Reader, stdout, stderr io.WriteCloser, tty bool,
 	_ <-chan remotecommand.TerminalSize, _ time.Duration,
@@ -93,7 +91,7 @@ func (e execution) ExecInContainer(
 		}
 	} else {
 		result = e.run(ctx, argv)
-		if tty { // as a container's terminal ends lines
+		if tty { // A TTY ends lines with CRLF.
 			result.Stdout = strings.ReplaceAll(result.Stdout, "\n", "\r\n")
 			result.Stderr = strings.ReplaceAll(result.Stderr, "\n", "\r\n")
 		}
@@ -105,7 +103,7 @@ func (e execution) ExecInContainer(
 		}
 	}
 	if stderr == nil {
-		stderr = stdout // a terminal has one stream
+		stderr = stdout // A TTY has a single output stream.
 	}
 	if stderr != nil {
 		if _, err := io.WriteString(stderr, result.Stderr); err != nil {
@@ -118,14 +116,14 @@ func (e execution) ExecInContainer(
 	return nil
 }
 
-// opensShell tells whether the command is `cockroach sql` without a statement.
+// opensShell reports whether the command is `cockroach sql` without a statement.
 func opensShell(argv []string) bool {
 	return len(argv) > 1 && path.Base(argv[0]) == "cockroach" && argv[1] == "sql" && !slices.ContainsFunc(argv, func(word string) bool {
 		return strings.HasPrefix(word, "--execute") || strings.HasPrefix(word, "-e")
 	})
 }
 
-// sqlShell answers statements until there are no more.
+// sqlShell executes the statements on stdin until the input ends.
 func (e execution) sqlShell(ctx context.Context, argv []string, stdin io.Reader, stdout io.Writer, tty bool) (cockroach.Result, error) {
 	shell := cockroach.Shell{In: stdin, Out: stdout, Answer: func(statement string) cockroach.Result {
 		words := append(slices.Clone(argv), "--execute="+statement)
@@ -140,7 +138,6 @@ func (e execution) sqlShell(ctx context.Context, argv []string, stdin io.Reader,
 	return shell.Run()
 }
 
-// run answers the programs that a played container has.
 func (e execution) run(ctx context.Context, argv []string) cockroach.Result {
 	if len(argv) == 0 {
 		return cockroach.Result{Stderr: "no command\n", Code: 126}
@@ -174,7 +171,6 @@ func (e execution) run(ctx context.Context, argv []string) cockroach.Result {
 	}
 }
 
-// notFound is how a program ends that the container does not have.
 func notFound(program string) cockroach.Result {
 	return cockroach.Result{
 		Stderr: fmt.Sprintf("OCI runtime exec failed: exec failed: unable to start container process: exec: %q: executable file not "+
@@ -183,7 +179,7 @@ func notFound(program string) cockroach.Result {
 	}
 }
 
-// runCockroach answers the cockroach client, and wakes what an init changes.
+// runCockroach runs the simulated cockroach CLI, and requeues the pods whose readiness it changes.
 func (p *Player) runCockroach(args []string, client cockroach.Client) cockroach.Result {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -196,7 +192,7 @@ func (p *Player) runCockroach(args []string, client cockroach.Client) cockroach.
 	return result
 }
 
-// serveLogs gives the few lines that a played container has written.
+// serveLogs serves a DNS server's real log, or a one-line summary for any other container.
 func (s *session) serveLogs(w http.ResponseWriter, r *http.Request) {
 	pod, err := s.pod(r.PathValue("namespace"), r.PathValue("pod"))
 	if err != nil {

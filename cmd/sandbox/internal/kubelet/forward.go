@@ -14,7 +14,7 @@ import (
 	"k8s.io/cri-streaming/pkg/streaming/portforward"
 )
 
-// servePortForward connects to a port of a played pod: of a database that has certificates, which it shows, or of a name server.
+// servePortForward serves port-forward requests for DNS server pods and for database pods that use TLS.
 func (s *session) servePortForward(w http.ResponseWriter, r *http.Request) {
 	options, err := portforward.NewV4Options(r)
 	if err != nil {
@@ -37,7 +37,8 @@ type forwarder struct {
 
 var _ portforward.PortForwarder = forwarder{}
 
-// PortForward connects to a name server, or shows the certificate of a database's node, and ends.
+// PortForward proxies the stream to the pod's DNS server. For a database node, it only performs the TLS handshake, which presents the
+// node's certificate.
 func (f forwarder) PortForward(ctx context.Context, _, _ string, port int32, stream io.ReadWriteCloser) error {
 	if server := f.session.player.nameServers.of(f.pod.UID); server != nil && server.Address(port) != "" {
 		return converse(ctx, server.Address(port), stream)
@@ -52,7 +53,7 @@ func (f forwarder) PortForward(ctx context.Context, _, _ string, port int32, str
 	return tls.Server(streamConn{stream}, config).HandshakeContext(ctx)
 }
 
-// converse passes on what either side says, until the server has nothing more to say.
+// converse copies data in both directions until the server closes the connection.
 func converse(ctx context.Context, address string, stream io.ReadWriteCloser) error {
 	var dialer net.Dialer
 	connection, err := dialer.DialContext(ctx, "tcp", address)
@@ -61,7 +62,7 @@ func converse(ctx context.Context, address string, stream io.ReadWriteCloser) er
 	}
 	defer func() { _ = connection.Close() }()
 	go func() {
-		_, _ = io.Copy(connection, stream) // its end is that of the conversation
+		_, _ = io.Copy(connection, stream) // An error shows up as the end of the response.
 		if tcp, isTCP := connection.(*net.TCPConn); isTCP {
 			_ = tcp.CloseWrite()
 		}
@@ -72,7 +73,7 @@ func converse(ctx context.Context, address string, stream io.ReadWriteCloser) er
 	return nil
 }
 
-// streamConn is a stream where a connection is asked for. It has no addresses and no deadlines.
+// streamConn adapts a stream to net.Conn, without addresses or deadlines.
 type streamConn struct{ io.ReadWriteCloser }
 
 func (streamConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }

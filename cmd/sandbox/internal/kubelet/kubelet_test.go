@@ -27,12 +27,11 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// clock is a time that tests move.
 type clock struct{ now time.Time }
 
 func (c *clock) add(d time.Duration) { c.now = c.now.Add(d) }
 
-// testPlayer plays two clusters, with a clock that stands still.
+// testPlayer returns a Simulator for two clusters, and its fake clock.
 func testPlayer(t *testing.T, root string) (*Player, *clock) {
 	t.Helper()
 	dir, err := state.Paths{Cache: root, Sandboxes: root}.Sandbox("s")
@@ -53,7 +52,7 @@ func testPlayer(t *testing.T, root string) (*Player, *clock) {
 	return player, stopped
 }
 
-// databaseView is a pod of a database with a claim, on a node.
+// databaseView returns a scheduled database pod with one PVC.
 func databaseView(cluster, name string, uid types.UID) podView {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "bank", UID: uid},
@@ -70,7 +69,6 @@ func databaseView(cluster, name string, uid types.UID) podView {
 	}}
 }
 
-// decide plays a pod and writes the status into it.
 func decide(t *testing.T, p *Player, view podView) pods.Decision {
 	t.Helper()
 	decision, err := p.decide(view)
@@ -181,7 +179,7 @@ func TestAChangeForAnUnknownClusterIsRefused(t *testing.T) {
 	}
 }
 
-// execServer serves a played pod as an API server would find it.
+// execServer serves the kubelet API for one simulated database pod.
 func execServer(t *testing.T) *httptest.Server {
 	t.Helper()
 	p, _ := testPlayer(t, t.TempDir())
@@ -199,7 +197,7 @@ func execServer(t *testing.T) *httptest.Server {
 	return server
 }
 
-// execIn runs a command over the protocols that kubectl speaks.
+// execIn runs a command over SPDY, as kubectl does.
 func execIn(t *testing.T, server *httptest.Server, container string, argv ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	query := url.Values{"command": argv, "output": {"1"}, "error": {"1"}, "stdout": {"1"}, "stderr": {"1"}}

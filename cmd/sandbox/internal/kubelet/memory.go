@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// memory is what the player keeps on disk, so that nodes keep their ids and addresses stay fresh when
-// it starts again.
+// memory is persisted on disk, so that a restarted simulator keeps database node IDs and does not reuse pod IPs.
 type memory struct {
 	FormatVersion string                `json:"format_version"`
 	Settings      admin.Settings        `json:"settings"`
 	World         *database.World       `json:"world"`
-	Addresses     map[string]netip.Addr `json:"addresses"` // handed out last, per cluster
+	Addresses     map[string]netip.Addr `json:"addresses"` // by cluster
 }
 
-// loadMemory reads what the last player kept; nothing there is a new beginning.
+// loadMemory reads the state file, or returns the initial state if it does not exist.
 func loadMemory(path string) (memory, error) {
 	fresh := memory{Settings: admin.DefaultSettings(), World: &database.World{}, Addresses: map[string]netip.Addr{}}
 	data, err := os.ReadFile(path)
@@ -37,8 +36,7 @@ func loadMemory(path string) (memory, error) {
 	return fresh, nil
 }
 
-// remember writes the player's memory. A failure is logged: what is played goes on, and only a
-// restart of the player would forget.
+// remember writes the state file. It only logs errors, because they have no effect until the simulator restarts.
 func (p *Player) remember() {
 	kept := memory{FormatVersion: state.FormatVersion, Settings: p.settings, World: p.world, Addresses: map[string]netip.Addr{}}
 	for cluster, addresses := range p.addresses {

@@ -22,37 +22,38 @@ import (
 )
 
 const (
-	tokenSeconds = 3607             // as pods ask for; the API server then lets it be used for longer
-	tokenRenewed = 30 * time.Minute // after that long a pod has a new one
-	startedAgain = 5 * time.Second  // after that long a name server that has ended
+	tokenSeconds = 3607 // the default for pods; the API server extends the token's lifetime
+	tokenRenewed = 30 * time.Minute
+	startedAgain = 5 * time.Second
 )
 
-// nameServers are those of quorate in played pods. They are the one thing of a pod that really runs: quorate itself,
-// with a command line of this program's.
+// nameServers runs quorate's in-cluster DNS servers, the only pods that are backed by a real process. The simulator generates each
+// command line.
 type nameServers struct {
-	program string // quorate; empty: there is none
-	dir     string // has a directory for each
+	program string // empty if none was found
+	dir     string // contains one directory per pod
 	now     func() time.Time
 
 	ending sync.WaitGroup
 	mu     sync.Mutex
-	over   bool                      // none is to run any more
-	byID   map[types.UID]*nameServer // by pod
+	over   bool
+	byID   map[types.UID]*nameServer
 }
 
-// nameServer is that of a pod. The times are for the worker that handles the pod alone; mu of nameServers guards the rest.
+// nameServer is the DNS server of one pod. Only the worker that syncs the pod uses the timestamps; dnsServerManager.mu guards the other
+// fields.
 type nameServer struct {
-	server  *guests.Server // nil: it has not been started yet
-	failure error          // why it could not be started
+	server  *guests.Server // nil until started
+	failure error
 	tried   time.Time
-	token   time.Time // when it got its token
+	token   time.Time
 }
 
 func newNameServers(dir state.Dir, program string, now func() time.Time) *nameServers {
 	return &nameServers{program: program, dir: filepath.Join(dir.Player(), "name-servers"), now: now, byID: map[types.UID]*nameServer{}}
 }
 
-// endAll ends all, and waits until they are gone.
+// endAll stops all DNS servers and waits for them to exit.
 func (n *nameServers) endAll() {
 	n.mu.Lock()
 	n.over = true
@@ -67,7 +68,7 @@ func (n *nameServers) endAll() {
 	n.ending.Wait()
 }
 
-// forget ends the one in a pod that is gone.
+// forget stops the DNS server of a deleted pod.
 func (n *nameServers) forget(uid types.UID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -78,15 +79,14 @@ func (n *nameServers) forget(uid types.UID) {
 	}
 }
 
-// end ends one without waiting for it.
 func (n *nameServers) end(uid types.UID, server *guests.Server) {
 	n.ending.Go(func() {
 		server.End()
-		_ = os.RemoveAll(n.home(uid)) // what is left goes with the sandbox
+		_ = os.RemoveAll(n.home(uid)) // Leftovers are removed with the sandbox.
 	})
 }
 
-// started notes what came of starting one. Its pod may be gone since.
+// started stores the result of a start attempt. It stops the server if its pod was deleted or shutdown began in the meantime.
 func (n *nameServers) started(uid types.UID, in *nameServer, server *guests.Server, failure error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -98,7 +98,7 @@ func (n *nameServers) started(uid types.UID, in *nameServer, server *guests.Serv
 
 func (n *nameServers) home(uid types.UID) string { return filepath.Join(n.dir, string(uid)) }
 
-// of is the name server that runs in a pod; nil where there is none.
+// of returns the pod's DNS server, or nil if it has none.
 func (n *nameServers) of(uid types.UID) *guests.Server {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -117,28 +117,28 @@ func (n *nameServers) entry(uid types.UID) *nameServer {
 	return n.byID[uid]
 }
 
-// log is what the name server in a pod has written.
+// log returns the log of the pod's DNS server, or the error that prevented it from starting.
 func (n *nameServers) log(uid types.UID) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if found := n.byID[uid]; found != nil && found.failure != nil {
 		return found.failure.Error() + "\n"
 	}
-	text, _ := os.ReadFile(filepath.Join(n.home(uid), guests.LogFile)) // there is none before it has started
+	text, _ := os.ReadFile(filepath.Join(n.home(uid), guests.LogFile)) // The file does not exist before the first start.
 	return string(text)
 }
 
 var errNoProgram = errors.New("the sandbox cannot find a quorate binary to run this DNS server: run `make build` to build it next to " +
 	"the sandbox, or use `sandbox up --quorate PATH`")
 
-// keepNameServer brings up to date what the name server in a pod has mounted, and starts it where it does not run. It
-// tells whether it is ready, and whether it has ended or cannot be started.
+// keepNameServer updates the mounted files of a pod's DNS server, and starts the server if it is not running. The result failed means
+// that the server has exited or cannot be started.
 func (w *work) keepNameServer(ctx context.Context, pod *corev1.Pod, invocation guests.NameServer) (ready, fails bool) {
 	all := w.session.player.nameServers
 	in, server := all.entry(pod.UID), all.of(pod.UID)
 	runs := server != nil && server.Failure() == nil
 	if pod.DeletionTimestamp != nil {
-		return false, false // it goes with its pod
+		return false, false // The server is stopped when the pod is removed.
 	}
 	err := w.mount(ctx, pod, invocation, in, all.home(pod.UID))
 	if !runs && all.now().Sub(in.tried) >= startedAgain {
@@ -155,7 +155,7 @@ func (w *work) keepNameServer(ctx context.Context, pod *corev1.Pod, invocation g
 	return runs && server.Ready(), !runs
 }
 
-// startNameServer lays out the files that do not change, and starts the program.
+// startNameServer writes the server's kubeconfig and topology, and starts quorate.
 func (w *work) startNameServer(ctx context.Context, pod *corev1.Pod, server guests.NameServer, all *nameServers) (*guests.Server, error) {
 	if all.program == "" {
 		return nil, errNoProgram
@@ -190,7 +190,6 @@ func (w *work) startNameServer(ctx context.Context, pod *corev1.Pod, server gues
 	return guests.Start(ctx, all.program, dir, server, home, func() { w.session.player.lookAgain(cluster, key) })
 }
 
-// lookAgain has a pod decided about again.
 func (p *Player) lookAgain(cluster, key string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,8 +198,8 @@ func (p *Player) lookAgain(cluster, key string) {
 	}
 }
 
-// mount writes what a kubelet brings into a pod that runs: the token of its account, and the credentials for other clusters.
-// A Secret that is deleted stays in the pod.
+// mount writes the files that a kubelet keeps up to date in a running pod: the ServiceAccount token and the credentials for other
+// clusters. The files of a deleted Secret are kept.
 func (w *work) mount(ctx context.Context, pod *corev1.Pod, server guests.NameServer, in *nameServer, dir string) error {
 	now := w.session.player.now()
 	if now.Sub(in.token) >= tokenRenewed {
@@ -224,7 +223,7 @@ func (w *work) mount(ctx context.Context, pod *corev1.Pod, server guests.NameSer
 	}
 	for _, file := range there {
 		if _, stays := secret.Data[file.Name()]; !stays {
-			_ = os.Remove(filepath.Join(credentials, file.Name())) // it is looked at again soon
+			_ = os.Remove(filepath.Join(credentials, file.Name())) // Retried on the next sync.
 		}
 	}
 	for key, value := range secret.Data {
@@ -239,7 +238,7 @@ func (w *work) mount(ctx context.Context, pod *corev1.Pod, server guests.NameSer
 	return nil
 }
 
-// bringSecret has the name servers looked at again that mount it. A kubelet takes a minute or so.
+// bringSecret requeues the DNS server pods that mount the Secret. A real kubelet takes about a minute to propagate a change.
 func (w *work) bringSecret(object any) {
 	secret, isOne := object.(*corev1.Secret)
 	if !isOne {
@@ -247,7 +246,7 @@ func (w *work) bringSecret(object any) {
 	}
 	pods, err := w.podLister.Pods(secret.Namespace).List(labels.Everything())
 	if err != nil {
-		return // a lister over a cache does not fail
+		return // Cache-backed listers never fail.
 	}
 	for _, pod := range pods {
 		if server, found := guests.FindNameServer(pod); found && server.Secret == secret.Name {
@@ -256,7 +255,7 @@ func (w *work) bringSecret(object any) {
 	}
 }
 
-// tokenOf asks for a token of a pod's account, as the kubelet does.
+// tokenOf requests a token that is bound to the pod, as the kubelet does.
 func (w *work) tokenOf(ctx context.Context, pod *corev1.Pod, account string) (string, error) {
 	seconds := int64(tokenSeconds)
 	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{

@@ -17,33 +17,33 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/policies"
 )
 
-// network decides what pods of a cluster may connect to. It goes on by what it saw last while no control plane runs.
+// network holds the caches that NetworkPolicy enforcement reads. They keep their last contents while the control plane is down.
 type network struct {
 	pods     corelisters.PodLister
 	policies networkinglisters.NetworkPolicyLister
 }
 
-// watchPolicies has a cluster's NetworkPolicies enforced from now on.
+// watchPolicies starts watching NetworkPolicies, and re-evaluates connectivity whenever one changes.
 func (w *work) watchPolicies() *network {
 	informer := w.factory.Networking().V1().NetworkPolicies()
 	changed := func(any) { w.session.player.reconnect() }
-	_, _ = informer.Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // fails only on a stopped informer
+	_, _ = informer.Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
 		AddFunc: changed, UpdateFunc: func(_, object any) { changed(object) }, DeleteFunc: changed,
 	})
 	return &network{w.podLister, informer.Lister()}
 }
 
-// reconnect looks again which nodes of databases find each other.
+// reconnect requeues the database pods whose readiness changed with their connectivity.
 func (p *Player) reconnect() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.wakeChanged(p.now())
 }
 
-// apart tells whether two nodes of a database cannot work together: both have to open connections to the other.
+// apart reports whether a NetworkPolicy blocks connections between two database nodes in either direction.
 func (p *Player) apart(a, b database.Replica) bool { return !p.opens(a, b) || !p.opens(b, a) }
 
-// opens tells whether the policies of both clusters let one connect to the other.
+// opens reports whether the egress policies of the source and the ingress policies of the destination both allow a connection.
 func (p *Player) opens(from, to database.Replica) bool {
 	_, port, _ := strings.Cut(to.Address, ":")
 	number, err := strconv.ParseInt(port, 10, 32)
@@ -56,7 +56,7 @@ func (p *Player) opens(from, to database.Replica) bool {
 		there.admits(there.end(to), there.end(from), networkingv1.PolicyTypeIngress, at)
 }
 
-// end is a replica as this cluster's network knows it: one of another cluster is an address.
+// end returns a replica as this cluster's NetworkPolicies see it. A replica in another cluster is only an IP address.
 func (s *session) end(r database.Replica) policies.End {
 	address, _ := netip.ParseAddr(r.IP)
 	if r.Cluster != s.cluster.Name {
@@ -73,7 +73,7 @@ func (s *session) end(r database.Replica) policies.End {
 	return end
 }
 
-// admits: without a network, which is where nothing is enforced, everything is let through.
+// admits evaluates the cluster's NetworkPolicies. It allows all traffic if they are not enforced.
 func (s *session) admits(pod, other policies.End, way networkingv1.PolicyType, port policies.Port) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -84,21 +84,19 @@ func (s *session) admits(pod, other policies.End, way networkingv1.PolicyType, p
 	return err != nil || policies.Admit(found, pod, other, way, port)
 }
 
-// Where every cluster of a sandbox has its Kubernetes API and its name servers: the first and the tenth address of its
-// Services, as kubeadm has it.
+// Host names and ports of the API server and the cluster DNS. As with kubeadm, they have the first and the tenth address of the Service
+// CIDR.
 const (
 	apiHost  = "kubernetes.default.svc"
 	apiPort  = 443
 	namePort = 53
 )
 
-// findsNames tells whether the name servers of the cluster answer a pod.
 func (s *session) findsNames(pod *corev1.Pod) bool {
 	servers := policies.End{Address: s.service(10), Namespace: "kube-system", Pod: labels.Set{"k8s-app": "kube-dns"}}
 	return s.admits(podEnd(pod), servers, networkingv1.PolicyTypeEgress, policies.Port{Protocol: "UDP", Number: namePort})
 }
 
-// findsAPI tells whether a pod reaches the API server of its cluster.
 func (s *session) findsAPI(pod *corev1.Pod) bool {
 	return s.admits(podEnd(pod), policies.End{Address: s.service(1)}, networkingv1.PolicyTypeEgress,
 		policies.Port{Protocol: "TCP", Number: apiPort})
@@ -108,7 +106,6 @@ func podEnd(pod *corev1.Pod) policies.End {
 	return policies.End{Namespace: pod.Namespace, Pod: pod.Labels}
 }
 
-// service is the n-th address of the cluster's Services.
 func (s *session) service(n int) netip.Addr {
 	prefix, err := netip.ParsePrefix(s.cluster.ServiceCIDR)
 	if err != nil {
@@ -121,14 +118,13 @@ func (s *session) service(n int) netip.Addr {
 	return address
 }
 
-// timeout answers the one command that is run with a limit: whether bash can open a connection. Nothing but a policy
-// keeps a played pod from any.
+// timeout simulates the only supported use of timeout(1): a TCP connection check in bash. Only a NetworkPolicy can make it fail.
 func (e execution) timeout(argv []string) cockroach.Result {
 	if len(argv) != 7 || argv[2] != "bash" || !strings.HasPrefix(argv[4], `exec 3<>"/dev/tcp/`) {
 		return cockroach.Result{Stderr: "timeout: the sandbox simulates this command only for TCP connection checks\n", Code: 127}
 	}
 	if !e.connects(argv[5]) {
-		return cockroach.Result{Code: 124} // as timeout ends with whoever had no answer
+		return cockroach.Result{Code: 124} // the exit code of timeout(1) when the time limit expires
 	}
 	return cockroach.Result{}
 }

@@ -15,11 +15,11 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// heartbeatEvery is how often a node says that it is well, as a kubelet's status does (nodeStatusReportFrequency). The
-// watch looks at every node more often than that, and the controllers of a sandbox wait much longer.
+// heartbeatEvery matches the kubelet's nodeStatusReportFrequency. It is longer than the informer resync period, and much shorter than the
+// sandbox's node monitor grace period.
 const heartbeatEvery = 5 * time.Minute
 
-// handleNode keeps the status of a node that the sandbox made.
+// handleNode updates the status of a node that the sandbox created.
 func (w *work) handleNode(ctx context.Context, name string) error {
 	node, err := w.nodeLister.Get(name)
 	if apierrors.IsNotFound(err) {
@@ -36,12 +36,11 @@ func (w *work) handleNode(ctx context.Context, name string) error {
 	changed.Status = nodeStatus(node, w.session.cluster.Ports.Kubelet, w.session.player.version, now)
 	_, err = w.client.CoreV1().Nodes().UpdateStatus(ctx, changed, metav1.UpdateOptions{FieldManager: "kubelet"})
 	if err == nil || apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
-		return nil // a conflict means that a newer node is on its way here
+		return nil // After a conflict, the watch delivers the newer Node.
 	}
 	return fmt.Errorf("write the status of node %s: %w", name, err)
 }
 
-// isWell tells whether the node is ready and said so lately.
 func isWell(node *corev1.Node, now time.Time) bool {
 	for _, condition := range node.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
@@ -51,8 +50,8 @@ func isWell(node *corev1.Node, now time.Time) bool {
 	return false
 }
 
-// nodeStatus is what the kubelet of a healthy node reports. The node's ExternalIP is loopback, where the player
-// answers at port for all of a cluster's nodes; version is that of Kubernetes.
+// nodeStatus returns the status that a healthy kubelet of the given Kubernetes version reports. The ExternalIP is the loopback address,
+// where the simulator serves the kubelet API for all of the cluster's nodes on port.
 func nodeStatus(node *corev1.Node, port int, version string, now time.Time) corev1.NodeStatus {
 	capacity := corev1.ResourceList{
 		corev1.ResourceCPU: resource.MustParse("64"), corev1.ResourceMemory: resource.MustParse("512Gi"),
@@ -73,7 +72,7 @@ func nodeStatus(node *corev1.Node, port int, version string, now time.Time) core
 	}
 }
 
-// nodeConditions are those of a healthy node; what was so before keeps the time since when.
+// nodeConditions returns the conditions of a healthy node. Unchanged conditions keep their LastTransitionTime.
 func nodeConditions(node *corev1.Node, now time.Time) []corev1.NodeCondition {
 	conditions := []corev1.NodeCondition{
 		{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", Message: "kubelet is posting ready status"},

@@ -23,7 +23,7 @@ func TestNodesAreKept(t *testing.T) {
 	w := newWork(s, client, factory)
 	defer w.shutDown()
 	store := factory.Core().V1().Nodes().Informer().GetStore()
-	// look has the player look at a node as it is now, and gives what it became.
+	// syncAndGet syncs the current version of a node and returns its new status.
 	look := func(name string) corev1.NodeStatus {
 		t.Helper()
 		for _, refresh := range []bool{true, false} {
@@ -71,7 +71,7 @@ func TestNodesAreKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.Status.Conditions[0].Status = corev1.ConditionUnknown // as the node controller says of one that was silent
+	node.Status.Conditions[0].Status = corev1.ConditionUnknown // as the node controller does after missed heartbeats
 	if _, err := client.CoreV1().Nodes().UpdateStatus(t.Context(), node, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}

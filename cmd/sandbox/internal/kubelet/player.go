@@ -1,7 +1,8 @@
-// Package kubelet plays what runs on the nodes of a sandbox: it is the kubelet of every node of every
-// cluster (pod status, exec, logs, deletion), the provisioner of volumes, and the home of the played
-// database, which spans the clusters. What is decided is in packages pods, database and cockroach;
-// this one watches, writes and answers.
+// Package kubelet is the sandbox's simulator. It acts as the kubelet of every node (pod status, exec, logs and deletion) and as the
+// volume provisioner, and hosts the simulated database, which spans all clusters.
+//
+// Packages pods, database and cockroach make the decisions; this package watches the API servers, writes the results and serves requests.
+// Start with Run and Simulator in simulator.go.
 package kubelet
 
 import (
@@ -25,53 +26,54 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Player holds everything that is played, for all clusters of a sandbox.
+// Player holds the simulated state of all clusters of a sandbox.
 type Player struct {
 	sandbox string
-	version string // of Kubernetes, which the nodes say
+	version string // reported by the nodes
 	dir     state.Dir
 	log     *slog.Logger
 	now     func() time.Time
 
-	sessions map[string]*session // by cluster; nothing is added once it plays
-	policies bool                // NetworkPolicies are enforced
+	sessions map[string]*session // by cluster; read-only after startup
+	policies bool
 
 	processes   *processes
 	nameServers *nameServers
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	settings  admin.Settings
 	world     *database.World
 	addresses map[string]*pods.Addresses
 	played    map[types.UID]*playedPod
-	wake      map[string]func(namespacedName string) // per cluster: decide about a pod again
+	wake      map[string]func(namespacedName string) // by cluster
 }
 
 var _ admin.Player = (*Player)(nil)
 
-// playedPod is what the player knows of one pod.
+// playedPod is the simulator's state for one pod.
 type playedPod struct {
 	cluster  string
 	key      string // namespace/name
 	line     pods.Timeline
 	ip       netip.Addr
 	database bool
-	ready    bool // what was last written, if it runs a database
+	ready    bool // the last readiness written for a database pod
 }
 
-// podView is a pod together with what its node and claims say about it.
+// podView is a pod with the node, PVC and Secret state that determines its status.
 type podView struct {
 	cluster string
 	pod     *corev1.Pod
 	hostIP  string
-	claim   func(name string) types.UID // the disk of a claim in the pod's namespace, or empty
-	// unmounted: a Secret of its volumes is missing. fails: its database ends at once, for want of good certificates.
+	claim   func(name string) types.UID // empty for a missing or unbound PVC
+	// mountPending means that a mounted Secret is missing. failsOnStart means that the process exits immediately, for example because of
+	// invalid certificates.
 	unmounted, fails bool
-	// judged: the pod is a name server, which is ready or not.
+	// reportsReadiness is set for a DNS server pod, whose readiness is in ready.
 	judged, ready bool
 }
 
-// newPlayer takes up where the last player of the sandbox stopped.
+// newPlayer returns a Simulator that resumes from the sandbox's saved state.
 func newPlayer(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Player, error) {
 	saved, err := loadMemory(dir.PlayerState())
 	if err != nil {
@@ -96,7 +98,7 @@ func newPlayer(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Player, erro
 	return p, nil
 }
 
-// decide says what to do about a pod now, after telling the database what the pod means to it.
+// decide starts or stops the pod's database node, if it has one, and returns the pod's next status.
 func (p *Player) decide(view podView) (pods.Decision, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -138,7 +140,7 @@ func (p *Player) decide(view podView) (pods.Decision, error) {
 	return pods.Decide(view.pod, &played.line, facts, now), nil
 }
 
-// track finds or begins what is known of a pod.
+// track returns the pod's state, creating it if necessary.
 func (p *Player) track(view podView) *playedPod {
 	played, ok := p.played[view.pod.UID]
 	if !ok {
@@ -148,7 +150,7 @@ func (p *Player) track(view podView) *playedPod {
 	return played
 }
 
-// assignAddress gives a pod an address once, or keeps the one that its status has.
+// assignAddress allocates an IP address for a new pod, or adopts the one in its status.
 func (p *Player) assignAddress(played *playedPod, view podView) error {
 	if played.ip.IsValid() || view.pod.Spec.HostNetwork {
 		return nil
@@ -168,7 +170,6 @@ func (p *Player) assignAddress(played *playedPod, view podView) error {
 	return nil
 }
 
-// replicaOf is the pod as the database sees it.
 func replicaOf(view podView, invocation database.Invocation, ip string) database.Replica {
 	disk := string(view.pod.UID)
 	if invocation.StoreClaim != "" {
@@ -181,7 +182,7 @@ func replicaOf(view podView, invocation database.Invocation, ip string) database
 	}
 }
 
-// wakeChanged has every database pod decided about again whose readiness is not what was written.
+// wakeChanged requeues every database pod whose readiness differs from its last written status.
 func (p *Player) wakeChanged(now time.Time) {
 	for uid, played := range p.played {
 		if played.database && played.ready != p.world.Ready(string(uid), now) && p.wake[played.cluster] != nil {
@@ -190,7 +191,6 @@ func (p *Player) wakeChanged(now time.Time) {
 	}
 }
 
-// gone tells that a pod is no longer in the API.
 func (p *Player) gone(uid types.UID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -201,7 +201,7 @@ func (p *Player) gone(uid types.UID) {
 	}
 }
 
-// forget drops what is known of a pod and frees its address.
+// forget drops the pod's state, stops its DNS server and releases its IP address.
 func (p *Player) forget(uid types.UID) {
 	p.processes.forget(uid)
 	p.nameServers.forget(uid)
@@ -215,7 +215,7 @@ func (p *Player) forget(uid types.UID) {
 	delete(p.played, uid)
 }
 
-// retain tells which pods and claims a cluster has; all others of it are gone.
+// retain drops the state of all pods and disks of the cluster, except those listed.
 func (p *Player) retain(cluster string, podUIDs, claimUIDs map[string]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -230,21 +230,21 @@ func (p *Player) retain(cluster string, podUIDs, claimUIDs map[string]bool) {
 	}
 }
 
-// serve notes how pods of a cluster are decided about again, while it is watched.
+// serve registers the function that requeues a pod of the cluster, or nil while the cluster is not watched.
 func (p *Player) serve(cluster string, wake func(key string)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.wake[cluster] = wake
 }
 
-// State gives what is played now.
+// State returns the current simulated state.
 func (p *Player) State() admin.State {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return admin.Describe(p.sandbox, p.settings, p.world, p.now())
 }
 
-// Change changes the settings; pods that wait are looked at again.
+// Change updates the settings and requeues all pods.
 func (p *Player) Change(change admin.Change) (admin.Settings, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -262,7 +262,7 @@ func (p *Player) Change(change admin.Change) (admin.Settings, error) {
 	return p.settings, nil
 }
 
-// Run plays until ctx ends.
+// Run runs the simulator until ctx is done.
 func Run(ctx context.Context, dir state.Dir, spec *state.Spec, log *slog.Logger) error {
 	player, err := newPlayer(dir, spec, log)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/guests"
 )
 
-// handlePod brings one pod's status to what it is now, or removes the pod when its end has come.
+// handlePod updates a pod's status, or deletes the pod once it has terminated.
 func (w *work) handlePod(ctx context.Context, key string) error {
 	namespace, name, err := cache.SplitMetaNamespaceKey(key)
 	if err != nil {
@@ -22,7 +22,7 @@ func (w *work) handlePod(ctx context.Context, key string) error {
 	}
 	pod, err := w.podLister.Pods(namespace).Get(name)
 	if apierrors.IsNotFound(err) || (err == nil && pod.Spec.NodeName == "") {
-		return nil // gone, or not yet on a node: the watch tells
+		return nil // Deleted or not scheduled yet; the watch reports any change.
 	}
 	if err != nil {
 		return fmt.Errorf("find pod %s: %w", key, err)
@@ -47,7 +47,7 @@ func (w *work) handlePod(ctx context.Context, key string) error {
 	return w.writeStatus(ctx, pod, decision.Status)
 }
 
-// view is a pod with what decides about it.
+// view collects the state that determines the pod's status. It also syncs the pod's DNS server, if it has one.
 func (w *work) view(ctx context.Context, pod *corev1.Pod, node *corev1.Node) podView {
 	unmounted, unfit := w.session.unfit(pod)
 	if unfit != nil {
@@ -64,12 +64,12 @@ func (w *work) view(ctx context.Context, pod *corev1.Pod, node *corev1.Node) pod
 	return view
 }
 
-// running tells whether the pod's containers run: new files that will not do keep none from going on.
+// running reports whether any container is running. Invalid certificates do not stop a running container.
 func running(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil })
 }
 
-// writeStatus writes a pod's status. A conflict means that a newer pod is on its way here.
+// writeStatus writes a pod's status. It ignores conflicts, because the watch delivers the newer pod.
 func (w *work) writeStatus(ctx context.Context, pod *corev1.Pod, status *corev1.PodStatus) error {
 	changed := pod.DeepCopy()
 	changed.Status = *status
@@ -80,7 +80,7 @@ func (w *work) writeStatus(ctx context.Context, pod *corev1.Pod, status *corev1.
 	return fmt.Errorf("write the status of pod %s/%s: %w", pod.Namespace, pod.Name, err)
 }
 
-// removePod ends a deleted pod for good, as a kubelet does when its containers are gone.
+// removePod completes a pod's deletion, as the kubelet does after its containers have stopped.
 func (w *work) removePod(ctx context.Context, pod *corev1.Pod) error {
 	var now int64
 	err := w.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
@@ -92,7 +92,6 @@ func (w *work) removePod(ctx context.Context, pod *corev1.Pod) error {
 	return fmt.Errorf("remove pod %s/%s: %w", pod.Namespace, pod.Name, err)
 }
 
-// internalIP is the node's address in the played network.
 func internalIP(node *corev1.Node) string {
 	for _, address := range node.Status.Addresses {
 		if address.Type == corev1.NodeInternalIP {

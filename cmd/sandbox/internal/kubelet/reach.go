@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	tripMicros  = 100 // of a connection between any two played pods
+	tripMicros  = 100 // connection time between any two simulated pods
 	questionFor = 5 * time.Second
 )
 
-// asked gives the questions of `quorate preflight` in a command: of quorate itself in a pod of its own, of a script in a replica.
-// There are none in other commands.
+// asked returns the probes in a command that `quorate preflight` runs: quorate in a probe pod, or a script in a replica. It returns nil
+// for any other command.
 func asked(argv []string) []string {
 	switch {
 	case len(argv) > 3 && path.Base(argv[0]) == "quorate" && argv[1] == "probe" && argv[2] == "reach":
@@ -38,8 +38,7 @@ func asked(argv []string) []string {
 	return nil
 }
 
-// answers are what the pod prints: for each question, KIND=TARGET, a line with the kind, the target, whether it worked, and how
-// long it took or why it did not.
+// answers prints one line for each KIND=TARGET probe: the kind, the target, "ok" or "failed", and the duration or error.
 func (e execution) answers(ctx context.Context, questions []string) cockroach.Result {
 	ctx, cancel := context.WithTimeout(ctx, questionFor)
 	defer cancel()
@@ -69,7 +68,7 @@ func (e execution) answers(ctx context.Context, questions []string) cockroach.Re
 	return cockroach.Result{Stdout: strings.Join(lines, "")}
 }
 
-// connect opens a connection to a pod of any cluster.
+// connect simulates a TCP connection to a pod in any cluster.
 func (e execution) connect(target string) error {
 	to, err := netip.ParseAddrPort(target)
 	if err != nil {
@@ -90,7 +89,7 @@ func (e execution) connect(target string) error {
 	return errors.New("no route to host")
 }
 
-// endOf is a pod as what a network knows of the nodes of a database.
+// endOf converts a pod to a Replica with only the fields that NetworkPolicy evaluation needs.
 func endOf(in *session, pod *corev1.Pod, address string) database.Replica {
 	_, port, _ := strings.Cut(address, ":")
 	return database.Replica{
@@ -98,14 +97,13 @@ func endOf(in *session, pod *corev1.Pod, address string) database.Replica {
 	}
 }
 
-// listens tells whether anything in the pod does at that port.
 func listens(pod *corev1.Pod, port int32) bool {
 	return slices.Contains(guests.FindProbe(pod), port) || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port })
 	})
 }
 
-// podsWhere gives those pods of the cluster; none while it is not watched.
+// podsWhere returns the cluster's matching pods, or nil while the cluster is not watched.
 func (s *session) podsWhere(is func(*corev1.Pod) bool) []*corev1.Pod {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -114,13 +112,13 @@ func (s *session) podsWhere(is func(*corev1.Pod) bool) []*corev1.Pod {
 	}
 	all, err := s.pods.List(labels.Everything())
 	if err != nil {
-		return nil // a lister over a cache does not fail
+		return nil // Cache-backed listers never fail.
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(p *corev1.Pod) bool { return !is(p) })
 }
 
-// lookUp finds a name as the pod's own resolver does. Pods that ask name servers inside the cluster get their answers; to
-// all others the cluster's DNS knows the nodes of a database by the names that these advertise.
+// lookUp resolves a name as the pod's resolver would. A pod whose dnsConfig points to in-cluster DNS servers queries them. For other
+// pods, the cluster DNS resolves the advertised names of database nodes.
 func (e execution) lookUp(ctx context.Context, name string) ([]netip.Addr, error) {
 	unknown := fmt.Errorf("lookup %s: no such host", name)
 	switch server := e.nameServer(); {
@@ -141,7 +139,7 @@ func (e execution) lookUp(ctx context.Context, name string) ([]netip.Addr, error
 	return nil, unknown
 }
 
-// nameServer is the address of the name servers that the pod asks in place of the cluster's DNS; empty where it asks that.
+// nameServer returns the first DNS server in the pod's dnsConfig, or "" if the pod uses the cluster DNS.
 func (e execution) nameServer() string {
 	if e.pod.Spec.DNSPolicy != corev1.DNSNone || e.pod.Spec.DNSConfig == nil || len(e.pod.Spec.DNSConfig.Nameservers) == 0 {
 		return ""
@@ -149,7 +147,6 @@ func (e execution) nameServer() string {
 	return e.pod.Spec.DNSConfig.Nameservers[0]
 }
 
-// askServer asks a name server of the cluster for addresses.
 func (e execution) askServer(ctx context.Context, server, name string) ([]netip.Addr, error) {
 	address, err := e.behind(server)
 	if err != nil {
@@ -161,8 +158,8 @@ func (e execution) askServer(ctx context.Context, server, name string) ([]netip.
 	return resolver.LookupNetIP(ctx, "ip4", strings.TrimSuffix(name, ".")+".")
 }
 
-// behind is where on this machine a name server answers that a pod asks at the address of a Service. The forwarder there
-// answers the pods of its cluster alone.
+// behind returns the loopback address of a ready DNS server behind the Service IP. Like the real forwarder, it refuses clients outside
+// the cluster's pod CIDRs.
 func (e execution) behind(service string) (string, error) {
 	selector := e.session.selectorOf(service)
 	if selector == nil {
@@ -182,7 +179,7 @@ func (e execution) behind(service string) (string, error) {
 	return "", errors.New("connection refused")
 }
 
-// selectorOf gives the pods behind the address of a Service; nil where there is none.
+// selectorOf returns the selector of the Service with this cluster IP, or nil if there is none.
 func (s *session) selectorOf(address string) labels.Selector {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -191,7 +188,7 @@ func (s *session) selectorOf(address string) labels.Selector {
 	}
 	all, err := s.services.List(labels.Everything())
 	if err != nil {
-		return nil // a lister over a cache does not fail
+		return nil // Cache-backed listers never fail.
 	}
 	for _, service := range all {
 		if service.Spec.ClusterIP == address && len(service.Spec.Selector) > 0 {
@@ -201,8 +198,8 @@ func (s *session) selectorOf(address string) labels.Selector {
 	return nil
 }
 
-// askAuthority asks, by quorate itself, whether the name server at HOST:PORT speaks for the zone of a name. Of what is outside
-// the sandbox only this machine can be asked.
+// askAuthority runs quorate to check that a DNS server is authoritative for a name. The target has the form HOST:PORT/NAME. Outside the
+// sandbox, only loopback addresses are reachable.
 func (e execution) askAuthority(ctx context.Context, target string) error {
 	server, name, _ := strings.Cut(target, "/")
 	host, _, err := net.SplitHostPort(server)
@@ -228,8 +225,8 @@ func (e execution) askAuthority(ctx context.Context, target string) error {
 	return errors.New(fields[len(fields)-1])
 }
 
-// getent prints the addresses of a name, in a pod that asks name servers inside the cluster. The images of others count as
-// ones without it: what their cluster's DNS knows is played for databases alone.
+// getent prints the addresses of a name in a pod that uses in-cluster DNS servers. Other pods behave as if getent were not installed,
+// because the cluster DNS is simulated only for databases.
 func (e execution) getent(ctx context.Context, argv []string) cockroach.Result {
 	if len(argv) != 3 || e.nameServer() == "" {
 		return notFound(argv[0])

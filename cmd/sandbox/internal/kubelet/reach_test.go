@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// probePod is one of `quorate preflight`, which listens at port 26257.
+// probePod returns a `quorate preflight` probe pod that listens on port 26257.
 func probePod(cluster string) podView {
 	job := metav1.OwnerReference{Kind: "Job", Name: "look", Controller: new(true)}
 	pod := &corev1.Pod{
@@ -32,7 +32,7 @@ func probePod(cluster string) podView {
 	return podView{cluster: cluster, pod: pod, hostIP: "10.192.0.1"}
 }
 
-// watching has a player see one pod in each cluster, that has run for a minute.
+// watching returns a Simulator with one pod per cluster, each running for a minute.
 func watching(t *testing.T, pods ...podView) *Player {
 	t.Helper()
 	p, clock := testPlayer(t, t.TempDir())
@@ -54,7 +54,7 @@ func watching(t *testing.T, pods ...podView) *Player {
 	return p
 }
 
-// A pod that looks at the network is a Job's, and runs until it is ended all the same. It reaches what listens in other clusters.
+// A probe pod keeps running although a Job owns it, and reaches listening pods in other clusters.
 func TestAProbeReachesWhatListens(t *testing.T) {
 	here, there := probePod("use1"), probePod("euw1")
 	p := watching(t, here, there)
@@ -74,7 +74,7 @@ func TestAProbeReachesWhatListens(t *testing.T) {
 	}
 }
 
-// What is said to a port of a name server's pod comes to the name server, and its answer back, after the other side has said all.
+// The response is forwarded even after the client has closed its write side.
 func TestAConversationWithANameServer(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -104,7 +104,7 @@ func TestAConversationWithANameServer(t *testing.T) {
 	}
 }
 
-// halfClosed has said all that there is in its reader.
+// halfClosed returns EOF once Reader is exhausted, but remains writable.
 type halfClosed struct {
 	io.Reader
 	io.WriteCloser

@@ -15,17 +15,17 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Annotations of a StorageClass say what its driver is like. Parameters would not do: they cannot change.
+// StorageClass annotations configure the simulated driver. Parameters are not used, because they are immutable.
 const (
-	// annResize is resizeAtMount or resizeDetached. With any other value, mounted volumes grow.
+	// annResize is resizeAtMount or resizeDetached. Any other value selects online expansion.
 	annResize      = "sandbox.quorate.dev/resize"
-	resizeAtMount  = "at-mount" // the volume grows, its file system only when it is mounted anew
-	resizeDetached = "detached" // the volume grows only while no pod has it, and its file system when it is mounted
-	// annResizeFails names claims, with commas between, for whose volumes the driver answers with an error.
+	resizeAtMount  = "at-mount" // expands the file system only at the next mount
+	resizeDetached = "detached" // expands the volume only while detached, and the file system at the next mount
+	// annResizeFails is a comma-separated list of PVCs whose expansion fails.
 	annResizeFails = "sandbox.quorate.dev/resize-fails"
 )
 
-// annGrewUnder is on a volume: the UID of the pod that had it mounted when it last grew.
+// annGrewUnder is a PV annotation with the UID of the pod that mounted the PV during its last expansion.
 const annGrewUnder = "sandbox.quorate.dev/grew-under"
 
 // resizeRecheck is how often a PVC that is being expanded is re-read.
@@ -40,27 +40,27 @@ const (
 
 // resizeBackoff is the retry state of one PVC whose expansion has failed.
 type resizeBackoff struct {
-	size     string // that the failed attempt requested
+	size     string // requested by the failed attempt
 	interval time.Duration
 	until    time.Time
 }
 
-// The errors of the played driver, as gRPC prints them.
+// The simulated driver's errors, in gRPC's format.
 const (
 	answerInUse  = "rpc error: code = FailedPrecondition desc = the volume is attached to a node"
 	answerFailed = "rpc error: code = ResourceExhausted desc = the storage pool has no room"
 )
 
-// resize is one look at a claim that asks for more than it has. Each makes the next write that external-resizer (pkg/controller,
-// expand_and_recover.go and resize_status.go) or the kubelet (operationexecutor/node_expander.go) would make; the watch brings the next.
+// resize advances a PVC expansion by one step. It makes the next write that external-resizer (pkg/controller, expand_and_recover.go and
+// resize_status.go) or the kubelet (operationexecutor/node_expander.go) would make. The resulting watch event triggers the next step.
 type resize struct {
 	w      *work
-	claim  *corev1.PersistentVolumeClaim // a copy
-	volume *corev1.PersistentVolume      // as read now
-	driver map[string]string             // the annotations of its class
+	claim  *corev1.PersistentVolumeClaim // a mutable copy
+	volume *corev1.PersistentVolume      // read from the API server, not the cache
+	driver map[string]string
 }
 
-// resizeClaim plays both for a claim that is bound to a volume of the sandbox.
+// resizeClaim advances the expansion of a PVC that is bound to a sandbox PV and requests more than its capacity.
 func (w *work) resizeClaim(ctx context.Context, key string, claim *corev1.PersistentVolumeClaim) error {
 	if claim.Status.Phase != corev1.ClaimBound || claim.Status.Capacity.Storage().Cmp(*claim.Spec.Resources.Requests.Storage()) >= 0 {
 		return nil
@@ -78,7 +78,7 @@ func (w *work) resizeClaim(ctx context.Context, key string, claim *corev1.Persis
 	} else if !apierrors.IsNotFound(err) {
 		return fmt.Errorf("get the StorageClass of PVC %s: %w", key, err)
 	}
-	w.claimQueue.AddAfter(key, resizeRecheck) // neither its class nor the end of its pod is watched for
+	w.claimQueue.AddAfter(key, resizeRecheck) // StorageClass changes and pod deletions do not requeue the PVC.
 	if err := r.next(ctx); err != nil && !apierrors.IsConflict(err) {
 		return fmt.Errorf("resize PVC %s: %w", key, err)
 	}
@@ -104,7 +104,7 @@ func (r resize) next(ctx context.Context) error {
 	return r.inController(ctx)
 }
 
-// inController asks the driver for a larger volume. The conditions of former errors stay when it has grown.
+// inController simulates the driver's expansion of the PV. Conditions from earlier errors remain after it succeeds.
 func (r resize) inController(ctx context.Context) error {
 	stored, _ := r.w.resizeBackoffs.Load(r.claim.UID)
 	last, _ := stored.(resizeBackoff)
@@ -139,7 +139,7 @@ func (r resize) inController(ctx context.Context) error {
 	return r.enter(ctx, corev1.PersistentVolumeClaimNodeResizePending)
 }
 
-// onNode begins with the file system, if a pod has it mounted in a way that lets it grow.
+// onNode starts the node-side resize, if a pod has mounted the volume and the resize mode allows it.
 func (r resize) onNode(ctx context.Context) error {
 	user, how := r.user(), r.driver[annResize]
 	if user == "" || (how == resizeAtMount || how == resizeDetached) && user == r.volume.Annotations[annGrewUnder] {
@@ -148,9 +148,9 @@ func (r resize) onNode(ctx context.Context) error {
 	return r.enter(ctx, corev1.PersistentVolumeClaimNodeResizeInProgress)
 }
 
-// user returns the UID of the pod that has the claim on a node; empty: none has.
+// user returns the UID of the scheduled pod that uses the PVC, or "" if there is none.
 func (r resize) user() string {
-	pods, _ := r.w.podLister.Pods(r.claim.Namespace).List(labels.Everything()) // listers over a cache do not fail
+	pods, _ := r.w.podLister.Pods(r.claim.Namespace).List(labels.Everything()) // Cache-backed listers never fail.
 	for _, pod := range pods {
 		if pod.Spec.NodeName != "" && slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == r.claim.Name
@@ -161,7 +161,7 @@ func (r resize) user() string {
 	return ""
 }
 
-// fail tells of the driver's first error, by a condition and an Event.
+// fail records the driver's first error as a PVC condition and an Event.
 func (r resize) fail(ctx context.Context, answer string) error {
 	if !r.addCondition(corev1.PersistentVolumeClaimControllerResizeError, "failed to expand pvc with "+answer) {
 		return nil
@@ -185,7 +185,7 @@ func (r resize) fail(ctx context.Context, answer string) error {
 	return nil
 }
 
-// addCondition reports whether the condition is new. One that is there keeps its time and its message.
+// addCondition reports whether the condition was added. An existing condition keeps its timestamp and message.
 func (r resize) addCondition(kind corev1.PersistentVolumeClaimConditionType, message string) bool {
 	conditions := &r.claim.Status.Conditions
 	if slices.ContainsFunc(*conditions, func(c corev1.PersistentVolumeClaimCondition) bool { return c.Type == kind }) {
@@ -197,7 +197,6 @@ func (r resize) addCondition(kind corev1.PersistentVolumeClaimConditionType, mes
 	return true
 }
 
-// clearConditions removes those that are about resizing.
 func (r resize) clearConditions() {
 	r.claim.Status.Conditions = slices.DeleteFunc(r.claim.Status.Conditions, func(c corev1.PersistentVolumeClaimCondition) bool {
 		return strings.Contains(string(c.Type), "Resiz")

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Each driver takes a claim from 50Gi to 100Gi as far as it can while the pods have it, one after the other; "" is a time without a pod.
+// Each case expands a PVC from 50Gi to 100Gi while the listed pods mount it in turn. An empty UID means that no pod mounts it.
 func TestPlayedDriversResize(t *testing.T) {
 	const (
 		grown  = "100Gi 100Gi  []"
@@ -23,7 +23,7 @@ func TestPlayedDriversResize(t *testing.T) {
 	for name, c := range map[string]struct {
 		driver map[string]string
 		pods   []types.UID
-		want   string // the sizes of the volume and of its file system, the stage, the conditions
+		want   string // PV size, file system size, resize status and conditions
 	}{
 		"mounted":               {nil, []types.UID{"a"}, grown},
 		"without a pod":         {nil, []types.UID{""}, onNode},
@@ -80,7 +80,7 @@ func TestSimulatedResizerBacksOff(t *testing.T) {
 	}
 }
 
-// podOn is a pod that names the claim. One without a UID is on no node.
+// podOn returns a pod that references the PVC. With an empty UID, the pod is unscheduled.
 func podOn(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "bank-0", Namespace: claim.Namespace, UID: uid}}
 	pod.Spec.NodeName = string(uid)
@@ -90,7 +90,7 @@ func podOn(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.Pod {
 	return pod
 }
 
-// settle looks at a claim more often than it has stages.
+// settle syncs the PVC more times than an expansion has steps.
 func settle(t *testing.T, w *work, claim *corev1.PersistentVolumeClaim) (*corev1.PersistentVolumeClaim, *corev1.PersistentVolume) {
 	t.Helper()
 	for range 6 {

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/security"
 )
 
-// node is how the database in a pod answers: nil, without an error, where it runs without certificates or none runs there.
+// node returns the server TLS configuration of the pod's database. It returns nil if the pod runs no database or an insecure one.
 func (s *session) node(pod *corev1.Pod) (*tls.Config, error) {
 	invocation, isDatabase := database.FindInvocation(pod, "", "")
 	if !isDatabase || invocation.CertsDir == "" {
@@ -27,7 +27,7 @@ func (s *session) node(pod *corev1.Pod) (*tls.Config, error) {
 	return s.player.processes.use(pod, files, false).Node()
 }
 
-// files are those that a container of a pod has in a directory.
+// files returns the files that a container has in dir.
 func (s *session) files(pod *corev1.Pod, container, dir string) (security.Files, error) {
 	i := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == container })
 	if i < 0 {
@@ -39,7 +39,7 @@ func (s *session) files(pod *corev1.Pod, container, dir string) (security.Files,
 	})
 }
 
-// secret is one of the watched cluster; nil where it does not exist.
+// secret returns a Secret from the cache, or nil if it does not exist.
 func (s *session) secret(namespace, name string) *corev1.Secret {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -53,7 +53,7 @@ func (s *session) secret(namespace, name string) *corev1.Secret {
 	return secret
 }
 
-// meet is how a command in one pod gets to the node in another, as the files of both allow.
+// meet returns a function that connects a client in the given container to a database node, using the certificates of both pods.
 func (p *Player) meet(from *corev1.Pod, in *session, container string) func(cockroach.Credentials, string, *database.Member) error {
 	return func(with cockroach.Credentials, host string, to *database.Member) error {
 		other := p.sessions[to.Cluster]
@@ -91,7 +91,8 @@ func (p *Player) meet(from *corev1.Pod, in *session, container string) func(cock
 	}
 }
 
-// unfit says why the database in a pod cannot start: for want of a Secret, or by its certificates.
+// unfit returns an error if the pod's database has invalid flags or certificates, or a missing Secret. The last case also sets
+// mountPending.
 func (s *session) unfit(pod *corev1.Pod) (unmounted bool, why error) {
 	if invocation, _ := database.FindInvocation(pod, "", ""); invocation.Validate() != nil {
 		return false, invocation.Validate()

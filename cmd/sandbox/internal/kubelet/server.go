@@ -15,11 +15,10 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// headerTimeout bounds how long a caller may take to ask.
 const headerTimeout = 10 * time.Second
 
-// listen opens the player's ports, all on loopback: one per cluster, where its API server finds the
-// kubelets of its nodes, and one for `sandbox db`. The function it gives closes them.
+// listen starts one kubelet API server per cluster and the admin server for `sandbox db`, all on loopback. It returns a function that
+// closes them.
 func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[string]*session) (func(), error) {
 	var servers []*http.Server
 	stop := func() {
@@ -66,7 +65,7 @@ func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[
 	return stop, nil
 }
 
-// certificateOf reads the certificate by which an API server knows the kubelets of its nodes.
+// certificateOf reads the serving certificate that all kubelets of a cluster share.
 func certificateOf(credentials string) (tls.Certificate, error) {
 	file := filepath.Join(credentials, kubernetes.KubeletFile)
 	certificate, err := tls.LoadX509KeyPair(file+".crt", file+".key")

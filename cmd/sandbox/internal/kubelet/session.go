@@ -20,25 +20,25 @@ import (
 )
 
 const (
-	workers       = 4                      // pods or claims handled at once, per cluster and kind
-	probeEvery    = 300 * time.Millisecond // how often the API server is asked whether it is there
+	workers       = 4
+	probeEvery    = 300 * time.Millisecond
 	probeTimeout  = 2 * time.Second
-	probeFailures = 3                // this many in a row, and the session ends
-	resync        = 30 * time.Second // how often everything is looked at without a cause
+	probeFailures = 3 // consecutive failures that stop the watches
+	resync        = 30 * time.Second
 )
 
-// session watches one cluster. It ends when the API server goes, and begins anew, with new watches and
-// without their long back-off, as soon as it is back.
+// session watches one cluster. When the API server becomes unreachable, it stops its informers. It creates new ones as soon as the server
+// is back, which avoids their long backoff.
 type session struct {
 	player  *Player
 	cluster state.Cluster
 
 	mu sync.RWMutex
 	objects
-	network *network // nil where nothing is enforced
+	network *network // nil if NetworkPolicies are not enforced
 }
 
-// objects are where those of the cluster are found; the zero value while it is not watched.
+// objects reads the cluster's cached objects. It is the zero value while the cluster is not watched.
 type objects struct {
 	pods     corelisters.PodLister
 	secrets  corelisters.SecretLister
@@ -49,7 +49,7 @@ func newSession(player *Player, cluster state.Cluster) *session {
 	return &session{player: player, cluster: cluster}
 }
 
-// run watches the cluster until ctx ends.
+// run watches the cluster until ctx is done.
 func (s *session) run(ctx context.Context) {
 	log := s.player.log.With("cluster", s.cluster.Name)
 	for ctx.Err() == nil {
@@ -67,7 +67,7 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
-// connect waits until the API server is ready.
+// connect waits until the API server is ready, and returns a client.
 func (s *session) connect(ctx context.Context) (*kubernetes.Clientset, error) {
 	loading := &clientcmd.ClientConfigLoadingRules{ExplicitPath: s.player.dir.Kubeconfig()}
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: s.cluster.Name}
@@ -85,14 +85,13 @@ func (s *session) connect(ctx context.Context) (*kubernetes.Clientset, error) {
 	})
 }
 
-// probe asks the API server for its health at a path.
 func probe(ctx context.Context, client kubernetes.Interface, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	return client.Discovery().RESTClient().Get().AbsPath(path).Do(ctx).Error()
 }
 
-// watch plays the cluster until its API server stops answering, and says why it ended.
+// watch simulates the cluster's nodes until the API server is unreachable or ctx is done, and returns the cause.
 func (s *session) watch(ctx context.Context, client kubernetes.Interface) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -118,7 +117,7 @@ func (s *session) watch(ctx context.Context, client kubernetes.Interface) error 
 	work.start(ctx)
 	failures := 0
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		// all checks of readiness, three times a second, are a quarter of what an idle cluster costs
+		// Polling /readyz three times a second would account for a quarter of an idle cluster's load.
 		err := probe(ctx, client, "/livez/ping")
 		if err == nil {
 			failures = 0
@@ -133,14 +132,12 @@ func (s *session) watch(ctx context.Context, client kubernetes.Interface) error 
 	return err
 }
 
-// watched notes where the cluster's objects are found, while it is watched.
 func (s *session) watched(found objects) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.objects = found
 }
 
-// pod finds a pod of the watched cluster.
 func (s *session) pod(namespace, name string) (*corev1.Pod, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -150,7 +147,7 @@ func (s *session) pod(namespace, name string) (*corev1.Pod, error) {
 	return s.pods.Pods(namespace).Get(name)
 }
 
-// work is what one session does: nodes, pods, claims and volumes, each with a queue.
+// work syncs the nodes, pods, PVCs and PVs of one cluster, each kind from its own work queue.
 type work struct {
 	session     *session
 	client      kubernetes.Interface
@@ -171,7 +168,7 @@ func newQueue() workqueue.TypedRateLimitingInterface[string] {
 		2*time.Second))
 }
 
-// newWork connects the watches to the queues.
+// newWork creates the work queues and connects them to the informers.
 func newWork(s *session, client kubernetes.Interface, factory informers.SharedInformerFactory) *work {
 	core := factory.Core().V1()
 	w := &work{
@@ -184,8 +181,9 @@ func newWork(s *session, client kubernetes.Interface, factory informers.SharedIn
 			s.player.gone(pod.UID)
 		}
 	})
-	_ = core.Services().Informer()                                                    // they are watched for who asks name servers
-	_, _ = core.Secrets().Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // fails only on a stopped informer
+	// Services are needed to route queries to in-cluster DNS servers.
+	_ = core.Services().Informer()
+	_, _ = core.Secrets().Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
 		AddFunc: w.bringSecret, UpdateFunc: func(_, object any) { w.bringSecret(object) },
 	})
 	w.enqueue(core.PersistentVolumeClaims().Informer(), w.claimQueue, func(any) { w.retain() })
@@ -194,14 +192,14 @@ func newWork(s *session, client kubernetes.Interface, factory informers.SharedIn
 	return w
 }
 
-// enqueue adds what is new or changed to a queue, and tells what is gone.
+// enqueue enqueues added and updated objects, and calls onDelete for deleted ones.
 func (w *work) enqueue(informer cache.SharedIndexInformer, queue workqueue.TypedRateLimitingInterface[string], gone func(any)) {
 	add := func(object any) {
 		if key, err := cache.MetaNamespaceKeyFunc(object); err == nil {
 			queue.Add(key)
 		}
 	}
-	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{ // fails only on a stopped informer
+	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
 		AddFunc:    add,
 		UpdateFunc: func(_, object any) { add(object) },
 		DeleteFunc: func(object any) {
@@ -213,7 +211,7 @@ func (w *work) enqueue(informer cache.SharedIndexInformer, queue workqueue.Typed
 	})
 }
 
-// sync waits for the first lists, and tells the player what has gone while nobody watched.
+// sync waits for the initial lists, then prunes objects that were deleted while the cluster was not watched.
 func (w *work) sync(ctx context.Context) error {
 	for kind, synced := range w.factory.WaitForCacheSync(ctx.Done()) {
 		if !synced {
@@ -224,12 +222,12 @@ func (w *work) sync(ctx context.Context) error {
 	return nil
 }
 
-// retain tells the player which pods and disks there are. A pod without a claim is its own disk.
+// retain drops the simulator's state for deleted pods and disks. A pod without a PVC uses its UID as its disk ID.
 func (w *work) retain() {
 	podUIDs, disks := map[string]bool{}, w.disks()
 	pods, err := w.podLister.List(labels.Everything())
 	if err != nil {
-		return // listers over a cache do not fail
+		return // Cache-backed listers never fail.
 	}
 	for _, pod := range pods {
 		podUIDs[string(pod.UID)], disks[string(pod.UID)] = true, true
@@ -237,7 +235,7 @@ func (w *work) retain() {
 	w.session.player.retain(w.session.cluster.Name, podUIDs, disks)
 }
 
-// start sets the workers going; they end with the queues.
+// start starts the worker goroutines, which exit when the queues shut down.
 func (w *work) start(ctx context.Context) {
 	for range workers {
 		go w.consume(ctx, w.podQueue, w.handlePod)
@@ -254,7 +252,7 @@ func (w *work) shutDown() {
 	w.nodeQueue.ShutDown()
 }
 
-// consume handles one key after another; one that fails comes again, later each time.
+// consume handles keys until the queue shuts down, and retries failures with backoff.
 func (w *work) consume(
 	ctx context.Context, queue workqueue.TypedRateLimitingInterface[string], handle func(context.Context, string) error,
 ) {

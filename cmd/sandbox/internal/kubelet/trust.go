@@ -12,22 +12,21 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/security"
 )
 
-// processes are the databases that run with certificates. Each knows those that it has read, as it started or when it
-// was told to, whatever its pod has mounted since; and it keeps the connections that it has, whomever it would let in
-// now.
+// processes tracks the database nodes that use TLS. A node uses the certificates that it loaded at startup or on the last SIGHUP, even if
+// the mounted files have changed. Established connections stay open, even if the peer is no longer trusted.
 type processes struct {
 	mu   sync.Mutex
-	byID map[types.UID]*process // by pod
+	byID map[types.UID]*process
 }
 
 type process struct {
 	restarts int32
-	mounted  map[string]*corev1.Secret // as the kubelet brought them last: the files of a Secret that is deleted stay
-	read     *security.Files           // nil: nothing yet
+	mounted  map[string]*corev1.Secret // last mounted contents, kept after a Secret is deleted
+	read     *security.Files           // nil until first loaded
 	peers    map[types.UID]*process
 }
 
-// of is the process in a pod; one whose container was started again is another one.
+// of returns the pod's database process. A container restart creates a new one.
 func (p *processes) of(pod *corev1.Pod) *process {
 	var restarts int32
 	for _, c := range pod.Status.ContainerStatuses {
@@ -45,7 +44,8 @@ func (p *processes) of(pod *corev1.Pod) *process {
 	return found
 }
 
-// bring gives a pod a Secret as it is now; one that is deleted stays in a pod that runs, and so does the copy that it made as it started.
+// bring returns the contents of a Secret as the pod sees them. A running pod keeps the files of a deleted Secret, and never updates files
+// that an init container copied.
 func (p *processes) bring(pod *corev1.Pod, name string, now *corev1.Secret, copied bool) *corev1.Secret {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,8 +59,7 @@ func (p *processes) bring(pod *corev1.Pod, name string, now *corev1.Secret, copi
 	return mounted[name]
 }
 
-// use is what the database in a pod goes by: what it has read, and the files that are there where it is about to start,
-// or is told to read them again. It keeps what it has where the new ones will not do.
+// use returns the certificates that the pod's database uses. It loads files at startup, and on reload if they are valid.
 func (p *processes) use(pod *corev1.Pod, files security.Files, again bool) security.Files {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,7 +80,7 @@ func (p *processes) forget(uid types.UID) {
 	delete(p.byID, uid)
 }
 
-// certified tells whether the certificate that a node has read holds for a name. One that runs without needs none.
+// certified reports whether the node's loaded certificate is valid for host. It returns true for an insecure node.
 func (p *processes) certified(r database.Replica, host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,7 +92,8 @@ func (p *processes) certified(r database.Replica, host string) bool {
 	return err == nil && node.Certificates[0].Leaf.VerifyHostname(host) == nil
 }
 
-// strangers tells whether two nodes have no connection, and would refuse each other's.
+// strangers reports whether two nodes have no established connection and either rejects the other's certificate. Otherwise it records
+// them as connected.
 func (p *processes) strangers(a, b database.Replica) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -109,7 +109,7 @@ func (p *processes) strangers(a, b database.Replica) bool {
 	return false
 }
 
-// shell answers the one line that is run in a shell: the database is to read its certificates again.
+// shell simulates the only supported shell command, `kill -HUP 1`, which makes the database reload its certificates.
 func (e execution) shell(argv []string) cockroach.Result {
 	invocation, isDatabase := database.FindInvocation(e.pod, "", "")
 	if len(argv) != 3 || argv[1] != "-c" || argv[2] != "kill -HUP 1" || !isDatabase {
@@ -125,7 +125,7 @@ func (e execution) shell(argv []string) cockroach.Result {
 	return cockroach.Result{}
 }
 
-// print answers `cat` for the files of the database's certificates.
+// print simulates `cat` for the database's certificate files.
 func (e execution) print(argv []string) cockroach.Result {
 	var out strings.Builder
 	for _, name := range argv[1:] {

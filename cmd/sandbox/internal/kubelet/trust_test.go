@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/security"
 )
 
-// selfSigned is a Secret with a node's certificate that only those trust who have the same Secret.
+// selfSigned returns a Secret with a node certificate that is also its own CA.
 func selfSigned(t *testing.T) *corev1.Secret {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -46,8 +46,7 @@ func selfSigned(t *testing.T) *corev1.Secret {
 	}}
 }
 
-// TestWhomNodesKnow: a node goes by the certificates that it has read, and keeps its connections. Files stay in its pod
-// when their Secret is deleted.
+// A node uses the certificates that it has loaded, keeps its established connections, and keeps the files of a deleted Secret.
 func TestWhomNodesKnow(t *testing.T) {
 	t.Parallel()
 	p := &processes{byID: map[types.UID]*process{}}

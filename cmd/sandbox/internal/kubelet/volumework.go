@@ -12,17 +12,15 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Annotations between the volume controller, the scheduler and a provisioner
-// (sigs.k8s.io/sig-storage-lib-external-provisioner).
+// Annotations that the PV controller, the scheduler and provisioners exchange (sigs.k8s.io/sig-storage-lib-external-provisioner).
 const (
 	annProvisioner   = "volume.kubernetes.io/storage-provisioner"
 	annSelectedNode  = "volume.kubernetes.io/selected-node"
 	annProvisionedBy = "pv.kubernetes.io/provisioned-by"
 )
 
-// handleClaim provisions the volume of a claim that is the sandbox's and whose pod has a node: the
-// volume is bound to that node's zone, as a cloud's disks are. The volume controller binds the two.
-// A claim that has its volume may ask for a larger one.
+// handleClaim provisions a PV for a PVC of the sandbox's provisioner once a node has been selected, or resizes a bound PVC. Like a cloud
+// disk, the PV is restricted to the node's zone. The PV controller binds it.
 func (w *work) handleClaim(ctx context.Context, key string) error {
 	namespace, name, err := cache.SplitMetaNamespaceKey(key)
 	if err != nil {
@@ -40,7 +38,7 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 	}
 	selected := claim.Annotations[annSelectedNode]
 	if claim.Annotations[annProvisioner] != state.Provisioner || selected == "" || claim.DeletionTimestamp != nil {
-		return nil // another's, or not wanted
+		return nil // Another provisioner's PVC, not scheduled yet, or terminating.
 	}
 	node, err := w.nodeLister.Get(selected)
 	if err != nil {
@@ -61,7 +59,7 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 	return nil
 }
 
-// volumeFor describes the volume of a claim. Nothing is ever stored at its path: no container runs.
+// volumeFor returns the PV for a PVC. Its host path is never used, because no container runs.
 func volumeFor(claim *corev1.PersistentVolumeClaim, zone string) *corev1.PersistentVolume {
 	class := ""
 	if claim.Spec.StorageClassName != nil {
@@ -93,7 +91,6 @@ func volumeFor(claim *corev1.PersistentVolumeClaim, zone string) *corev1.Persist
 	}
 }
 
-// zoneAffinity keeps pods with the volume in its zone.
 func zoneAffinity(zone string) *corev1.VolumeNodeAffinity {
 	return &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
 		MatchExpressions: []corev1.NodeSelectorRequirement{{
@@ -102,7 +99,7 @@ func zoneAffinity(zone string) *corev1.VolumeNodeAffinity {
 	}}}}
 }
 
-// handleVolume deletes a volume of ours whose claim is gone.
+// handleVolume deletes a sandbox PV if it is Released and its reclaim policy is Delete.
 func (w *work) handleVolume(ctx context.Context, name string) error {
 	volume, err := w.factory.Core().V1().PersistentVolumes().Lister().Get(name)
 	if apierrors.IsNotFound(err) {

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// testWork watches an API that holds these objects.
+// testWork returns a clusterWorker with synced caches, backed by a fake client that contains the objects.
 func testWork(t *testing.T, objects ...runtime.Object) *work {
 	t.Helper()
 	player, _ := testPlayer(t, t.TempDir())
@@ -52,7 +52,7 @@ func testNode() *corev1.Node {
 func TestAClaimGetsAVolumeInItsNodesZone(t *testing.T) {
 	w := testWork(t, testNode(), testClaim(map[string]string{annProvisioner: state.Provisioner, annSelectedNode: "node"}))
 	ctx := context.Background()
-	for range 2 { // the second time it is there already
+	for range 2 { // Provisioning is idempotent.
 		if err := w.handleClaim(ctx, "bank/data-bank-0"); err != nil {
 			t.Fatal(err)
 		}

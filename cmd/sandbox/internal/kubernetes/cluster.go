@@ -1,6 +1,5 @@
-// Package kubernetes says how the components of a cluster are configured: the control plane's, which both
-// runtimes share (Plane), and for real containers also the nodes' and the objects that a cluster holds from
-// the start. It renders; it starts nothing.
+// Package kubernetes renders the configuration of a cluster's components, but starts nothing. Start with ControlPlane, which both
+// runtimes use. Cluster adds the node configuration and bootstrap manifests for the containers runtime.
 package kubernetes
 
 import (
@@ -20,42 +19,40 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Socket is where containerd listens, inside a node.
+// Socket is the path of containerd's socket inside a node.
 const Socket = "/run/containerd/containerd.sock"
 
-// Base names of certificates that others use.
+// Base names of the certificate files that other packages use.
 const (
-	AdminFile   = "admin"   // the administrator's
-	KubeletFile = "kubelet" // with which the player answers for the simulated nodes of a cluster
+	AdminFile   = "admin"   // the cluster administrator's client certificate
+	KubeletFile = "kubelet" // the simulator's serving certificate for a cluster's nodes
 )
 
 //go:embed templates
 var templates embed.FS
 
-// Cluster is what the configuration of one cluster is rendered from.
+// Cluster holds the inputs for rendering the configuration of one cluster.
 type Cluster struct {
 	Sandbox  *state.Spec
-	Index    int // in the sandbox
+	Index    int // in Sandbox.Clusters
 	Dir      state.Dir
 	Binaries binaries.Set
 	Places   places.Map
-	CgroupOf func(place string) string // where a node's pods go
+	CgroupOf func(place string) string
 }
 
 func (c Cluster) spec() state.Cluster  { return c.Sandbox.Clusters[c.Index] }
 func (c Cluster) plan() addresses.Plan { return c.Places.Plan }
 
-// Server is where the cluster's API server answers, from everywhere in the sandbox and from the machine.
+// Server returns the API server's URL, which is reachable from all emulated hosts and from this machine.
 func (c Cluster) Server() string {
 	return "https://" + netip.AddrPortFrom(c.plan().ControlPlane(c.Index), 6443).String()
 }
 
 func (c Cluster) credentials() string { return c.Dir.Credentials(c.spec().Name) }
 
-// Etc is where the configuration of a place lies.
 func (c Cluster) etc(place string) string { return filepath.Join(c.Dir.Place(place), "etc") }
 
-// nodes are the cluster's node places.
 func (c Cluster) nodes() []places.Place {
 	var nodes []places.Place
 	for _, place := range c.Places.Of(c.spec().Name) {
@@ -66,7 +63,7 @@ func (c Cluster) nodes() []places.Place {
 	return nodes
 }
 
-// Subjects are the certificates that the cluster needs.
+// Subjects returns the subjects of all certificates that the cluster needs.
 func (c Cluster) Subjects() []credentials.Subject {
 	subjects := append(ControlPlaneSubjects(credentials.Subject{
 		Addresses: []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), c.plan().ControlPlane(c.Index), c.plan().APIService(c.Index)},
@@ -89,7 +86,7 @@ func (c Cluster) Subjects() []credentials.Subject {
 	return subjects
 }
 
-// Objects renders what the cluster holds from the start, as YAML documents.
+// Objects returns the cluster's initial objects as YAML documents.
 func (c Cluster) Objects() ([]byte, error) {
 	return render("cluster.yaml", map[string]any{
 		"Sandbox": strconv.Quote(c.Sandbox.Name), "Cluster": strconv.Quote(c.spec().Name), "Region": strconv.Quote(c.spec().Region),
@@ -98,12 +95,11 @@ func (c Cluster) Objects() ([]byte, error) {
 	})
 }
 
-// families lists a network of the plan for all families that the sandbox has, as Kubernetes reads it.
+// families returns the network as a comma-separated list of CIDRs, one per IP family of the sandbox.
 func (c Cluster) families(network netip.Prefix) string {
 	return joined(c.plan().Networks(network))
 }
 
-// joined separates by commas.
 func joined[T fmt.Stringer](all []T) string {
 	texts := make([]string, len(all))
 	for i, one := range all {
@@ -112,7 +108,7 @@ func joined[T fmt.Stringer](all []T) string {
 	return strings.Join(texts, ",")
 }
 
-// featureGates parses Kubernetes' own syntax, Name=bool,…, for the components that take them by file.
+// featureGates parses the Name=bool,… flag syntax, for components that read feature gates from a file.
 func (c Cluster) featureGates() (map[string]bool, error) {
 	gates := map[string]bool{}
 	for pair := range strings.SplitSeq(c.Sandbox.FeatureGates, ",") {
@@ -129,7 +125,6 @@ func (c Cluster) featureGates() (map[string]bool, error) {
 	return gates, nil
 }
 
-// render executes one of the embedded templates.
 func render(name string, data any) ([]byte, error) {
 	parsed, err := template.New(name).Option("missingkey=error").ParseFS(templates, "templates/"+name)
 	if err != nil {

@@ -7,34 +7,33 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/credentials"
 )
 
-// Process is one component of a control plane.
+// Process is the command line of one control plane component.
 type Process struct {
 	Name     string
-	Args     []string // the first is the program's path
-	NeedsAPI bool     // it gives up where the API server is not ready soon
+	Args     []string // Args[0] is the path of the executable
+	NeedsAPI bool     // exits if the API server is not ready soon
 }
 
-// Plane says where a control plane has its files and where it listens; what differs between the runtimes is in
-// the flags that each adds.
+// Plane holds the paths and addresses of one control plane. Each runtime adds its own flags.
 type Plane struct {
 	Cluster     string
 	Binaries    binaries.Set
-	Dir         string // configuration in etc, and etcd's data
+	Dir         string // contains etc/ and etcd's data
 	Credentials string
-	Server      string // https://host:port of the API server
-	Etcd, Peer  string // http://host:port of etcd, for clients and members
-	Services    string // the network of services
-	Gates       string // feature gates, Name=bool,…
+	Server      string // https://host:port
+	Etcd, Peer  string // http://host:port
+	Services    string // comma-separated
+	Gates       string // Name=bool,…
 
-	APIServer, ControllerManager, Scheduler []string // flags of the runtime
+	APIServer, ControllerManager, Scheduler []string // added by the runtime
 }
 
-// ProcessNames are the components of a control plane, in the order in which they start.
+// ProcessNames returns the control plane components in start order.
 func ProcessNames() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 }
 
-// Processes lists what runs in the control plane.
+// Processes returns the command line of each component, in start order.
 func (p Plane) Processes() []Process {
 	all := []Process{
 		{Args: p.etcd()}, {Args: p.apiServer()}, {Args: p.controllerManager(), NeedsAPI: true}, {Args: p.scheduler(), NeedsAPI: true},
@@ -48,7 +47,7 @@ func (p Plane) Processes() []Process {
 	return all
 }
 
-// WriteFiles writes what the components read.
+// WriteFiles writes the kubeconfigs of the controller manager and the scheduler.
 func (p Plane) WriteFiles() error {
 	for _, name := range []string{"controller-manager", "scheduler"} {
 		if err := credentials.WriteKubeconfig(p.kubeconfig(name), p.Credentials, name, p.Cluster, p.Server); err != nil {
@@ -64,7 +63,7 @@ func (p Plane) kubeconfig(component string) string {
 
 func (p Plane) key(name string) string { return filepath.Join(p.Credentials, name) }
 
-// etcd does not wait for the disk: killing processes loses nothing, a machine that loses power may.
+// etcd disables fsync: killing the process loses no data, but a power failure may.
 func (p Plane) etcd() []string {
 	return []string{
 		"--name=" + p.Cluster, "--data-dir=" + filepath.Join(p.Dir, "etcd"),
@@ -93,7 +92,7 @@ func (p Plane) controllerManager() []string {
 		"--bind-address=127.0.0.1", "--leader-elect=false", "--profiling=false",
 		"--root-ca-file=" + p.key("ca.crt"), "--service-account-private-key-file=" + p.key("service-accounts.key"),
 		"--cluster-signing-cert-file=" + p.key("ca.crt"), "--cluster-signing-key-file=" + p.key("ca.key"),
-		// The nodes' pod networks are in the address plan already.
+		// The address plan already assigns the nodes' pod CIDRs.
 		"--allocate-node-cidrs=false",
 		"--flex-volume-plugin-dir=" + filepath.Join(p.Dir, "volume-plugins"),
 	}, p.ControllerManager...)
@@ -105,9 +104,8 @@ func (p Plane) scheduler() []string {
 	}, p.Scheduler...)
 }
 
-// ControlPlaneSubjects are the certificates of a control plane, its administrator's included; server is that of
-// the API server, with the names and addresses by which it is reached. That of the controllers is the runtime's
-// affair, as are their rights.
+// ControlPlaneSubjects returns the certificate subjects of a control plane and its administrator. The server argument has the API
+// server's names and addresses. Each runtime adds the controller manager's subject, because its permissions differ.
 func ControlPlaneSubjects(server credentials.Subject) []credentials.Subject {
 	server.File, server.User = "apiserver", "kube-apiserver"
 	server.Names = append([]string{

@@ -9,13 +9,12 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
-// etcdClient and etcdPeer are on the loopback of the control plane's own network namespace, where nobody else is.
+// etcd listens on loopback in the control plane's own network namespace, so the default ports are always free.
 const (
 	etcdClient = "http://127.0.0.1:2379"
 	etcdPeer   = "http://127.0.0.1:2380"
 )
 
-// plane is what the command lines of a cluster's control plane follow from.
 func (c Cluster) plane(place places.Place) Plane {
 	return Plane{
 		Cluster: place.Name, Binaries: c.Binaries, Dir: c.Dir.Place(place.Name), Credentials: c.credentials(),
@@ -24,14 +23,13 @@ func (c Cluster) plane(place places.Place) Plane {
 		APIServer: []string{
 			"--advertise-address=" + place.Address.String(), "--bind-address=0.0.0.0", "--secure-port=6443",
 			"--kubelet-preferred-address-types=InternalIP",
-			// No kube-proxy runs beside it: services, such as webhooks, are reached by their endpoints.
+			// The control plane runs no kube-proxy, so it reaches Services, such as webhooks, through their endpoints.
 			"--enable-aggregator-routing=true",
 		},
 		ControllerManager: []string{"--use-service-account-credentials=true", "--enable-hostpath-provisioner=true"},
 	}
 }
 
-// controlPlane lists what runs in a cluster's control plane.
 func (c Cluster) controlPlane(place places.Place) []nodes.Component {
 	var all []nodes.Component
 	for _, process := range c.plane(place).Processes() {
@@ -44,7 +42,7 @@ func (c Cluster) controlPlane(place places.Place) []nodes.Component {
 	return all
 }
 
-// api is what the others wait for.
+// api identifies the API server for components that must wait for it.
 func (c Cluster) api() *nodes.API {
 	return &nodes.API{URL: c.Server(), Authority: filepath.Join(c.credentials(), "ca.crt")}
 }

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// testCluster is the second of two, with two nodes, and its credentials.
+// testCluster returns the second cluster of a sandbox with two nodes per cluster, and generates its credentials.
 func testCluster(t *testing.T, changes ...func(*state.Spec)) Cluster {
 	t.Helper()
 	root := t.TempDir()
@@ -51,7 +51,6 @@ func testCluster(t *testing.T, changes ...func(*state.Spec)) Cluster {
 	return c
 }
 
-// rendered reads a file of a place as YAML.
 func rendered(t *testing.T, c Cluster, place, file string) map[string]any {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(c.etc(place), file))
@@ -102,7 +101,7 @@ func TestANodeIsDescribed(t *testing.T) {
 	}
 }
 
-// TestBothFamiliesAndPolicies: a dual-stack sandbox that enforces policies says so to every component that must know.
+// The dual-stack and NetworkPolicy settings reach every component that needs them.
 func TestBothFamiliesAndPolicies(t *testing.T) {
 	c := testCluster(t, func(spec *state.Spec) { spec.Policies, spec.DualStack = true, true })
 	args := map[string][]string{}

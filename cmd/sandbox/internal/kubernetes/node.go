@@ -17,7 +17,6 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// node lists what runs on a node.
 func (c Cluster) node(place places.Place) []nodes.Component {
 	etc := c.etc(place.Name)
 	components := []nodes.Component{
@@ -44,7 +43,7 @@ func (c Cluster) node(place places.Place) []nodes.Component {
 	return components
 }
 
-// policies enforces NetworkPolicies, which is all that kube-router does here.
+// policies runs kube-router only to enforce NetworkPolicies.
 func (c Cluster) policies(place places.Place) nodes.Component {
 	return nodes.Component{Name: "kube-router", API: c.api(), Args: []string{
 		c.Binaries.Path("kube-router"), "--kubeconfig=" + filepath.Join(c.etc(place.Name), "kube-router.kubeconfig"),
@@ -54,7 +53,6 @@ func (c Cluster) policies(place places.Place) nodes.Component {
 	}}
 }
 
-// writeNode writes the files that a node's components read.
 func (c Cluster) writeNode(place places.Place) error {
 	gates, err := c.featureGates()
 	if err != nil {
@@ -96,10 +94,10 @@ func (c Cluster) writeNode(place places.Place) error {
 	return state.WriteFile(filepath.Join(etc, "resolv.conf"), []byte("# no name server outside the clusters\n"))
 }
 
-// wrappers is where programs lie that a place's components find before those of the machine.
+// wrappers returns the directory that comes first in the PATH of the host's components.
 func (c Cluster) wrappers(place string) string { return filepath.Join(c.etc(place), "bin") }
 
-// writeWrappers puts programs before those that kube-router calls for two families; each says itself why.
+// writeWrappers installs wrappers for the programs that kube-router calls in a dual-stack cluster. Each script explains its workaround.
 func (c Cluster) writeWrappers(place places.Place) error {
 	dir := c.wrappers(place.Name)
 	if err := os.RemoveAll(dir); err != nil {
@@ -118,7 +116,7 @@ func (c Cluster) writeWrappers(place places.Place) error {
 	return nil
 }
 
-// machineSysctls are the machine-wide settings that a kubelet writes (pkg/kubelet/cm, setupKernelTunables).
+// machineSysctls returns the machine-wide sysctls that a kubelet writes (pkg/kubelet/cm, setupKernelTunables).
 func machineSysctls() []string {
 	return []string{
 		"vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops",
@@ -126,16 +124,16 @@ func machineSysctls() []string {
 	}
 }
 
-// Describe writes the files of one of the cluster's places and gives what its process 1 is told.
+// Describe writes the files of a control plane or node host, and returns the configuration of its init process.
 func (c Cluster) Describe(place places.Place) (nodes.Description, error) {
 	dir := c.Dir.Place(place.Name)
 	description := Empty(c.Dir, c.plan(), place.Name)
-	// A set's binaries are links to those of another set beside it.
+	// The binaries may be links into a sibling directory.
 	description.Keep = append(description.Keep, filepath.Dir(c.Binaries.Dir))
 	description.Environment = append(description.Environment,
 		"PATH="+c.wrappers(place.Name)+":"+c.Binaries.Dir+":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/run")
-	// The host-path provisioner's directory is fixed (pkg/volume/hostpath), and shared by the cluster's nodes,
-	// so that a volume is wherever its pod is.
+	// The hostPath provisioner's directory is hard-coded (pkg/volume/hostpath). All nodes of the cluster share it, so a volume follows
+	// its pod.
 	volumes := nodes.Cover{Target: "/tmp/hostpath_pv", Source: c.Dir.Volumes(c.spec().Name), Make: true}
 	description.Covers = []nodes.Cover{{Target: "/run"}, {Target: "/tmp"}, volumes}
 	directories := []string{c.Dir.Volumes(c.spec().Name), description.Logs}
@@ -174,7 +172,7 @@ func (c Cluster) Describe(place places.Place) (nodes.Description, error) {
 	return description, nil
 }
 
-// Empty is the description of a place in which nothing runs by itself.
+// Empty returns the configuration of an emulated host that runs no components.
 func Empty(dir state.Dir, plan addresses.Plan, place string) nodes.Description {
 	return nodes.Description{
 		HostName: place, Started: filepath.Join(dir.Place(place), "started"),

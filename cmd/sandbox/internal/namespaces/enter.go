@@ -1,8 +1,7 @@
 //go:build linux
 
-// Package namespaces starts processes in namespaces of their own, finds and ends them, and runs commands
-// inside those namespaces. Namespaces are held by their processes alone: there is nothing in /run/netns
-// to leave behind.
+// Package namespaces starts, finds and kills processes in their own Linux namespaces, and runs commands inside those namespaces. Only the
+// processes keep the namespaces alive, so nothing is left in /run/netns. Start with LaunchInit and RunInNamespaces.
 package namespaces
 
 import (
@@ -15,10 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Kind is one kind of namespace, as in /proc/<pid>/ns.
+// Kind is a namespace type, named as in /proc/<pid>/ns.
 type Kind string
 
-// The kinds that can be entered.
+// The namespace types that can be entered.
 const (
 	Network Kind = "net"
 	Mount   Kind = "mnt"
@@ -26,12 +25,12 @@ const (
 	Host    Kind = "uts"
 )
 
-// Run runs cmd inside the given namespaces of the process pid and waits for it. A command that should
-// end when this process is killed begins with EndWithParent.
+// Run runs cmd in the given namespaces of process pid and waits for it. A command that must not outlive this process should start through
+// ExecWithParentDeathSignal.
 func Run(pid int, cmd *exec.Cmd, kinds ...Kind) error {
 	done := make(chan error, 1)
 	go func() {
-		// The thread is never unlocked, so it ends with the goroutine and nothing else runs in the namespaces.
+		// The thread is never unlocked, so it exits with the goroutine and no other code runs in the namespaces.
 		runtime.LockOSThread()
 		if err := enter(pid, kinds); err != nil {
 			done <- err
@@ -42,8 +41,8 @@ func Run(pid int, cmd *exec.Cmd, kinds ...Kind) error {
 	return <-done
 }
 
-// EndWithParent turns this process into the given program, which is killed when the parent's thread ends
-// (PR_SET_PDEATHSIG(2const)). What os/exec has for it takes a parent outside the pid namespace for a dead one.
+// EndWithParent replaces this process with the given program, which is killed when the parent's thread exits (PR_SET_PDEATHSIG(2const)).
+// SysProcAttr.Pdeathsig cannot be used: it treats a parent outside the PID namespace as dead.
 func EndWithParent(path string, args, env []string) error {
 	runtime.LockOSThread()
 	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
@@ -55,14 +54,14 @@ func EndWithParent(path string, args, env []string) error {
 	return nil
 }
 
-// enter moves the calling thread. A thread that shares its file system attributes cannot change its
-// mounts, and a pid namespace is that of its children only (setns(2)).
+// enter moves the calling thread into the namespaces. The thread must unshare its file system attributes to change its mount namespace,
+// and a PID namespace applies only to its children (setns(2)).
 func enter(pid int, kinds []Kind) error {
 	if err := unix.Unshare(unix.CLONE_FS); err != nil {
 		return fmt.Errorf("unshare the file system attributes: %w", err)
 	}
 	files := make([]*os.File, len(kinds))
-	for i, kind := range kinds { // all before the first setns: /proc may be another one after
+	for i, kind := range kinds { // Open all files first: setns may change /proc.
 		file, err := os.Open(fmt.Sprintf("/proc/%d/ns/%s", pid, kind))
 		if err != nil {
 			return fmt.Errorf("open the %s namespace of pid %d: %w", kind, pid, err)

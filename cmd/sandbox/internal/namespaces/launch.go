@@ -17,21 +17,20 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/processes"
 )
 
-// InitName is the hidden command of the sandbox that becomes process 1 of a place, and what it is called
-// in the machine's process list.
+// InitName is the hidden sandbox command that runs as PID 1 of an emulated host. It is also the name in the machine's process list.
 const InitName = "node-init"
 
-// Proceed is the line by which Init tells a launched process to go on.
+// Proceed is the line on stdin that tells a launched init process to continue.
 const Proceed = "proceed\n"
 
-// Init is a process 1 that waits to be told to go on.
+// Init is a launched PID 1 that waits for SignalProceed.
 type Init struct {
 	PID     int
 	proceed io.WriteCloser
 }
 
-// Launch starts this program as process 1 of new namespaces, in a session of its own, with the
-// description at file. It waits until Proceed; should this process end before, so does it.
+// Launch starts this executable as PID 1 of new namespaces, in its own session. The new process waits for SignalProceed, and exits if
+// this process exits first.
 func Launch(file, log string, env []string) (*Init, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -59,11 +58,11 @@ func Launch(file, log string, env []string) (*Init, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start a process in new namespaces (run `sandbox preflight`): %w", err)
 	}
-	go func() { _ = cmd.Wait() }() // so that it is no zombie if it ends before this process
+	go func() { _ = cmd.Wait() }() // Reap the child if it exits before this process.
 	return &Init{cmd.Process.Pid, proceed}, nil
 }
 
-// Proceed lets the process go on.
+// Proceed tells the init process to continue.
 func (i *Init) Proceed() error {
 	_, err := io.WriteString(i.proceed, Proceed)
 	if err = errors.Join(err, i.proceed.Close()); err != nil {
@@ -72,10 +71,10 @@ func (i *Init) Proceed() error {
 	return nil
 }
 
-// Inits finds the processes that Launch started for descriptions below dir, whoever started them.
+// Inits returns the init processes whose configuration is under dir, regardless of which process started them.
 func Inits(dir string) ([]processes.Process, error) { return processes.Under(dir, InitName) }
 
-// Description is the file that an Init was started with.
+// Description returns the configuration file with which an init process was started.
 func Description(init processes.Process) string {
 	if len(init.Args) < 4 {
 		return ""
@@ -83,15 +82,13 @@ func Description(init processes.Process) string {
 	return init.Args[3]
 }
 
-// killPoll bounds one wait for a killed process, in milliseconds, so that the deadline is looked at.
+// killPoll limits each poll for a killed process, so that the context is checked regularly.
 const killPoll = 50
 
-// Kill ends the processes 1 of places and waits until they, and with them every process and mount of
-// the places, are gone: the kernel ends all others of a pid namespace before it reports process 1
-// (pid_namespaces(7)).
+// Kill kills init processes and waits for them to exit. By then, all processes and mounts of their hosts are gone: the kernel kills the
+// rest of a PID namespace before it reports the exit of PID 1 (pid_namespaces(7)).
 //
-// One that cannot be ended does not keep the others alive. A pid that meanwhile belongs to another
-// process counts as ended.
+// A failure to kill one process does not stop the others from being killed. A reused PID counts as exited.
 func Kill(ctx context.Context, inits ...processes.Process) error {
 	var waiting []int
 	var failures []error
@@ -116,9 +113,8 @@ func Kill(ctx context.Context, inits ...processes.Process) error {
 	return errors.Join(failures...)
 }
 
-// signalKill kills a process and gives a pidfd that tells when it has ended; -1 if it has already. The
-// pidfd is taken before the process is compared with what was found, so that a pid that was given
-// to another one in between is not killed.
+// signalKill sends SIGKILL and returns a pidfd to wait on, or -1 if the process has already exited. It opens the pidfd before checking
+// the command line, so that it never kills a process that reused the PID.
 func signalKill(process processes.Process) (int, error) {
 	fd, err := unix.PidfdOpen(process.PID, 0)
 	if errors.Is(err, unix.ESRCH) {
@@ -136,7 +132,7 @@ func signalKill(process processes.Process) (int, error) {
 	return fd, nil
 }
 
-// awaitEnd waits until the process behind a pidfd has ended: it becomes readable (pidfd_open(2)).
+// awaitEnd waits until the pidfd becomes readable (pidfd_open(2)).
 func awaitEnd(ctx context.Context, fd int) error {
 	for {
 		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, killPoll)

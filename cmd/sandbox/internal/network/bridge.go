@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package network connects the places of a sandbox: one bridge in the machine's own network namespace,
-// one veth pair per place, and flat routes to all pods. The machine's sysctls are not touched.
+// Package network connects the emulated hosts of a sandbox: one bridge in the machine's network namespace, one veth pair per host, and
+// flat routes to all pods. It never changes the machine's sysctls. Start with Network.EnsureBridge and Network.AttachHost.
 package network
 
 import (
@@ -20,26 +20,25 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Network is the one of a sandbox. Its links are named by the sandbox's tag, so they are found without
-// its description; interface names have at most 15 characters (IFNAMSIZ).
+// Network is the network of one sandbox. Its link names contain the sandbox's tag, so they can be found without the sandbox's spec.
+// Interface names are limited to 15 characters (IFNAMSIZ).
 type Network struct{ Tag string }
 
 func (n Network) bridge() string { return "qb" + n.Tag }
 
-// cable is the machine's end of a place's veth pair, named by the last byte of the place's address.
+// cable names the machine's end of a host's veth pair after the last byte of the host's address.
 func (n Network) cable(address netip.Addr) string {
 	return fmt.Sprintf("qv%s-%d", n.Tag, address.As4()[3])
 }
 
-// hardware gives a link a fixed, locally administered address: a place that is started again keeps what
-// its neighbours remember of it.
+// hardware returns a stable, locally administered MAC address, so that ARP caches stay valid when a host restarts.
 func (n Network) hardware(address netip.Addr) net.HardwareAddr {
 	sum := sha256.Sum256([]byte(n.Tag + " " + address.String()))
 	return net.HardwareAddr{0x02, sum[0], sum[1], sum[2], sum[3], sum[4]}
 }
 
-// Claim makes the bridge with the machine's address in the plan, or says that other links or routes
-// use addresses of the plan (state.ErrNetworkInUse). A bridge that is there already is left alone.
+// Claim creates the bridge if it does not exist, and assigns it the machine's address in the plan. It returns [state.ErrNetworkInUse] if
+// other links or routes overlap the plan.
 func (n Network) Claim(plan addresses.Plan) error {
 	if err := n.checkUnused(plan.Block()); err != nil {
 		return err
@@ -64,7 +63,7 @@ func (n Network) Claim(plan addresses.Plan) error {
 	return nil
 }
 
-// checkUnused looks for addresses and routes in the block that are not the sandbox's own.
+// checkUnused returns an error if an address or route outside this sandbox overlaps block.
 func (n Network) checkUnused(block netip.Prefix) error {
 	links, err := Whole(netlink.LinkList)
 	if err != nil {
@@ -78,7 +77,7 @@ func (n Network) checkUnused(block netip.Prefix) error {
 		}
 		found, err := Whole(func() ([]netlink.Addr, error) { return netlink.AddrList(link, unix.AF_INET) })
 		if errors.Is(err, unix.ENODEV) {
-			continue // it went meanwhile
+			continue // The link was deleted concurrently.
 		}
 		if err != nil {
 			return fmt.Errorf("list addresses of %s: %w", link.Attrs().Name, err)
@@ -102,7 +101,7 @@ func (n Network) checkUnused(block netip.Prefix) error {
 	return nil
 }
 
-// RouteMachine lets the machine itself reach all pods.
+// RouteMachine adds routes from this machine to all pods.
 func (n Network) RouteMachine(m places.Map) error {
 	link, err := netlink.LinkByName(n.bridge())
 	if err != nil {
@@ -116,8 +115,7 @@ func (n Network) RouteMachine(m places.Map) error {
 	return setRoutes(handle, link, m.Routes(places.Place{}))
 }
 
-// Remove deletes the bridge and every cable, and with them all addresses and routes. What is not there
-// is no error.
+// Remove deletes the bridge and all veth pairs, along with their addresses and routes. Missing links are not an error.
 func (n Network) Remove() error {
 	links, err := Whole(netlink.LinkList)
 	if err != nil {
@@ -133,7 +131,7 @@ func (n Network) Remove() error {
 	return errors.Join(failures...)
 }
 
-// deleteLink deletes a link; one whose namespace just ended may be gone.
+// deleteLink deletes a link, unless it has already disappeared with its namespace.
 func deleteLink(link netlink.Link) error {
 	err := netlink.LinkDel(link)
 	if err == nil || errors.Is(err, unix.ENODEV) || errors.Is(err, unix.EINVAL) && gone(link) {
@@ -151,7 +149,7 @@ func ipNet(p netip.Prefix) *net.IPNet {
 	return &net.IPNet{IP: p.Addr().AsSlice(), Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen())}
 }
 
-// prefix converts back; an IPv4 address may come in its 16-byte form.
+// prefix is the inverse of toIPNet. It accepts IPv4 addresses in 16-byte form.
 func prefix(network *net.IPNet) netip.Prefix {
 	address, _ := netip.AddrFromSlice(network.IP)
 	bits, _ := network.Mask.Size()

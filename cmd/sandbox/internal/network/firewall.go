@@ -10,15 +10,14 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
-// table is what all rules of ours in a place are in; kube-proxy has tables of its own.
+// table contains all of the sandbox's rules on a host. kube-proxy uses its own tables.
 const table = "inet quorate"
 
-// Ruleset renders a place's filter as nft(8) reads it, replacing the former one in one transaction.
+// Ruleset renders a host's packet filter as an nft(8) script that atomically replaces the previous rules.
 //
-// Packets are dropped where they arrive, before anything else sees them, so that a partition is what a
-// broken line is: silence for whoever sends, be it the place itself or a pod. (A blackhole route would
-// make the sender's own system answer EINVAL at once.) "Deaf" drops TCP's first packet (RFC 9293, section 3.5:
-// SYN without ACK), so that connections which stand go on, and of other protocols what begins a flow.
+// Packets are dropped at the receiver, in prerouting, so that a sending host or pod times out as it would on a broken link. A blackhole
+// route would make the sender fail immediately with EINVAL. DropNewFrom drops only the first packet of a TCP connection (SYN without ACK;
+// RFC 9293, section 3.5) and new flows of other protocols, so established connections keep working.
 func Ruleset(filter places.Filter) string {
 	var rules strings.Builder
 	fmt.Fprintf(&rules, "table %s\ndelete table %s\n", table, table)
@@ -45,7 +44,7 @@ func Ruleset(filter places.Filter) string {
 	return rules.String()
 }
 
-// senders renders who sends, as a match for each family that there is.
+// senders returns one source address match per IP family.
 func senders(networks []netip.Prefix) []string {
 	var v4, v6, matches []string
 	for _, network := range networks {

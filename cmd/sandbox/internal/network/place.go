@@ -19,14 +19,13 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
-// cableEnd is what every place calls its only link to the others.
+// cableEnd is the name of the veth interface inside every emulated host.
 const cableEnd = "eth0"
 
-// routeProtocol marks the routes that are ours (ip-route(8), "proto"), among those of the CNI plugins.
+// routeProtocol distinguishes the sandbox's routes from those of the CNI plugins (ip-route(8), "proto").
 const routeProtocol = netlink.RouteProtocol(155)
 
-// Attach connects the place whose process 1 is pid, and gives it its address, routes and filter. A place
-// that is connected already gets what has changed.
+// Attach connects the emulated host whose init process is pid, and configures its addresses, routes and packet filter. It is idempotent.
 func (n Network) Attach(ctx context.Context, m places.Map, place places.Place, pid int) error {
 	if err := n.attach(ctx, m, place, pid); err != nil {
 		return fmt.Errorf("connect %s: %w", place.Name, err)
@@ -61,7 +60,7 @@ func (n Network) attach(ctx context.Context, m places.Map, place places.Place, p
 	return SetFilter(ctx, m, place, pid)
 }
 
-// plugged gives the place's end of its cable, and sees to it that the other end is on the bridge.
+// plugged returns the host's end of its veth pair, and ensures that the other end is attached to the bridge.
 func (n Network) plugged(handle *netlink.Handle, place places.Place, namespace netns.NsHandle) (netlink.Link, error) {
 	link, err := handle.LinkByName(cableEnd)
 	if errors.As(err, &netlink.LinkNotFoundError{}) {
@@ -87,7 +86,7 @@ func (n Network) plugged(handle *netlink.Handle, place places.Place, namespace n
 	return link, nil
 }
 
-// plug makes the place's veth pair, one end on the bridge. A cable that was left of a former life goes.
+// plug creates the host's veth pair with one end on the bridge, replacing any stale pair from a previous run.
 func (n Network) plug(place places.Place, namespace netns.NsHandle) error {
 	bridge, err := netlink.LinkByName(n.bridge())
 	if err != nil {
@@ -113,12 +112,12 @@ func (n Network) plug(place places.Place, namespace netns.NsHandle) error {
 	return nil
 }
 
-// PodBridge is what the bridge of a node's pods is called.
+// PodBridge is the name of the bridge for a node's pods.
 const PodBridge = "cni0"
 
-// makePodBridge makes the bridge of a node's pods ahead of the network plugin, with a hardware address of
-// its own. Without one a bridge takes the lowest of its ports', which changes as pods come and go, and
-// packets of the others to their gateway are lost until they ask for its address again, seconds later.
+// makePodBridge creates a node's pod bridge before the CNI plugin does, with a fixed MAC address. Otherwise the bridge would use the
+// lowest MAC address of its ports, which changes as pods are created and deleted. Pods would then lose packets to their gateway for
+// several seconds, until they refreshed their ARP caches.
 func (n Network) makePodBridge(handle *netlink.Handle, place places.Place) error {
 	if place.Kind != places.Node {
 		return nil
@@ -132,8 +131,8 @@ func (n Network) makePodBridge(handle *netlink.Handle, place places.Place) error
 	return nil
 }
 
-// bringUp gives a place its loopback and its addresses. Nobody else can have them, so that those of IPv6 need no
-// detection of duplicates (RFC 4862, section 5.4), during which they could not be used.
+// bringUp brings up loopback and the host's link, and assigns its addresses. They are known to be unique, so it skips IPv6 duplicate
+// address detection (RFC 4862, section 5.4), which would delay their use.
 func bringUp(handle *netlink.Handle, link netlink.Link, addresses []netip.Prefix) error {
 	loopback, err := handle.LinkByName("lo")
 	if err == nil {
@@ -153,7 +152,7 @@ func bringUp(handle *netlink.Handle, link netlink.Link, addresses []netip.Prefix
 	return nil
 }
 
-// setRoutes makes exactly these routes ours.
+// setRoutes adds the wanted routes, and removes any other route that the sandbox added to the link.
 func setRoutes(handle *netlink.Handle, link netlink.Link, wanted []places.Route) error {
 	index, keep := link.Attrs().Index, map[netip.Prefix]bool{}
 	for _, route := range wanted {
@@ -183,7 +182,7 @@ func setRoutes(handle *netlink.Handle, link netlink.Link, wanted []places.Route)
 	return nil
 }
 
-// SetFilter makes the sandbox's partitions true at one place.
+// SetFilter enforces the sandbox's network partitions on one host.
 func SetFilter(ctx context.Context, m places.Map, place places.Place, pid int) error {
 	nft, err := exec.LookPath("nft")
 	if err != nil {

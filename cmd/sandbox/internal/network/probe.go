@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Free tells whether this machine leaves one of the plans unused, or which uses of them are in the way.
+// Free returns nil if at least one of the plans is unused on this machine. Otherwise the error lists the conflicts.
 func Free(plans []addresses.Plan) error {
 	var uses []string
 	for _, plan := range plans {
@@ -31,7 +31,7 @@ func Free(plans []addresses.Plan) error {
 		"routes", addresses.Range(), strings.Join(uses, "; "))
 }
 
-// Probe tries to make the links that places need. It belongs in a network namespace that ends after.
+// Probe tries to create a bridge and a veth pair. Call it only in a temporary network namespace.
 func Probe() error {
 	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "probe0"}}
 	if err := netlink.LinkAdd(bridge); err != nil {
@@ -43,7 +43,7 @@ func Probe() error {
 	return nil
 }
 
-// ProbeFilter tries the rules of a partition. It belongs in a network namespace that ends after.
+// ProbeFilter tries to install the rules of a network partition. Call it only in a temporary network namespace.
 func ProbeFilter(ctx context.Context) error {
 	everybody := []netip.Prefix{addresses.Range()}
 	nft, err := exec.LookPath("nft")

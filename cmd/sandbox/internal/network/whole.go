@@ -8,11 +8,11 @@ import (
 	"github.com/vishvananda/netlink/nl"
 )
 
-// rereads are more than it takes beside other sandboxes that come up or go.
+// rereads is ample even while other sandboxes are starting or stopping.
 const rereads = 100
 
-// Whole reads a list of the kernel's again for as long as something changed while it was read (NLM_F_DUMP_INTR): it may
-// lack what was there all the time.
+// Whole repeats a netlink dump while concurrent changes interrupt it (NLM_F_DUMP_INTR). An interrupted dump may omit entries that did not
+// change.
 func Whole[T any](list func() ([]T, error)) ([]T, error) {
 	for range rereads {
 		if found, err := list(); !errors.Is(err, nl.ErrDumpInterrupted) {

@@ -9,7 +9,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 )
 
-// A list that changed while it was read is read again; any other error is told at once.
+// An interrupted dump is retried; any other error is returned immediately.
 func TestWhole(t *testing.T) {
 	t.Parallel()
 	reads := 0

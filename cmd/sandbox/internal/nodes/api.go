@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	apiPoll    = 100 * time.Millisecond // how often an API server is asked whether it is ready
-	apiTimeout = 2 * time.Second        // how long it may take to answer
+	apiPoll    = 100 * time.Millisecond
+	apiTimeout = 2 * time.Second
 )
 
-// awaitAPI waits until an API server says that it is ready, which it tells everybody
-// (https://kubernetes.io/docs/reference/using-api/health-checks/); false means that ctx ended before.
+// awaitAPI polls /readyz, which needs no authentication (https://kubernetes.io/docs/reference/using-api/health-checks/). It returns false
+// if ctx is done first.
 func (s supervisor) awaitAPI(ctx context.Context, api *API) bool {
 	if api == nil {
 		return ctx.Err() == nil
@@ -38,7 +38,6 @@ func (s supervisor) awaitAPI(ctx context.Context, api *API) bool {
 	return ctx.Err() == nil
 }
 
-// isReady asks once.
 func isReady(ctx context.Context, client *http.Client, url string) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {

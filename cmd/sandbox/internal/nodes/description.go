@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package nodes is process 1 of a place: it makes the place's mounts private, starts its components,
-// starts them again when they end, and reaps orphans. Killing it ends everything in the place.
+// Package hostinit is PID 1 of an emulated host. It sets up the host's private mounts, starts and restarts its components, and reaps
+// orphaned processes. Killing it kills everything on the host. Start with Run and HostConfig.
 package nodes
 
 import (
@@ -12,58 +12,58 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Description is what process 1 is told. It holds no secret, only names of files.
+// Description configures the init process of one emulated host. It contains file paths, but no secrets.
 type Description struct {
 	HostName    string      `json:"host_name"`
-	Started     string      `json:"started"` // file that is made once the place may be used
-	Logs        string      `json:"logs"`    // directory of the components' logs
-	Keep        []string    `json:"keep"`    // directories that stay visible whatever covers them
+	Started     string      `json:"started"` // created once the host is usable
+	Logs        string      `json:"logs"`
+	Keep        []string    `json:"keep"` // directories that Mounts must not hide
 	Covers      []Cover     `json:"covers"`
-	Sysctls     []string    `json:"sysctls"`     // machine-wide settings, as kernel/panic: writing them changes a private copy
-	SysctlDir   string      `json:"sysctl_dir"`  // where the private copies are
-	Forward     bool        `json:"forward"`     // packets of others, such as pods, are passed on
-	IPv6        bool        `json:"ipv6"`        // the place has an IPv6 address too
-	Volumes     string      `json:"volumes"`     // directory of volumes that every user may write to; empty: there is none
-	Components  []Component `json:"components"`  // what runs, in any order
-	Images      *Images     `json:"images"`      // imported before components that need them
-	Environment []string    `json:"environment"` // of every component, as NAME=value
+	Sysctls     []string    `json:"sysctls"`    // machine-wide sysctls, such as kernel/panic, to replace with private copies
+	SysctlDir   string      `json:"sysctl_dir"` // contains the private copies
+	Forward     bool        `json:"forward"`
+	IPv6        bool        `json:"ipv6"`
+	Volumes     string      `json:"volumes"`    // optional; its subdirectories are made world-writable
+	Components  []Component `json:"components"` // started in no particular order
+	Images      *Images     `json:"images"`
+	Environment []string    `json:"environment"` // NAME=value pairs for every component
 }
 
-// Cover puts something private over a directory of the machine.
+// Cover hides a directory of the machine behind a bind mount or a tmpfs.
 type Cover struct {
 	Target string `json:"target"`
-	Source string `json:"source,omitempty"` // a directory; without it an empty file system in memory
-	Make   bool   `json:"make,omitempty"`   // the target is made first: it lies under another cover
+	Source string `json:"source,omitempty"` // directory to bind-mount; empty for a tmpfs
+	Make   bool   `json:"make,omitempty"`   // needed if Target is under another private mount
 }
 
 // Component is one supervised process.
 type Component struct {
 	Name   string   `json:"name"`
-	Args   []string `json:"args"`             // the first is the program's path
-	Socket string   `json:"socket,omitempty"` // a file to wait for before each start
-	Images bool     `json:"images,omitempty"` // wait until the needed images are there
-	API    *API     `json:"api,omitempty"`    // wait until this is ready before each start
+	Args   []string `json:"args"`             // Args[0] is the path of the executable
+	Socket string   `json:"socket,omitempty"` // must exist before each start
+	Images bool     `json:"images,omitempty"` // wait for RequiredArchives to be imported
+	API    *API     `json:"api,omitempty"`    // must be ready before each start
 }
 
-// API is an API server that others wait for, rather than give up and be started again.
+// API identifies an API server to wait for, so that its clients do not crash-loop while it starts.
 type API struct {
-	URL       string `json:"url"`       // https://host:port
-	Authority string `json:"authority"` // file of the certificate that signed its own
+	URL       string `json:"url"` // https://host:port
+	Authority string `json:"authority"`
 }
 
-// Images says what to import into containerd, once per archive and version of it.
+// Images lists the image archives to import into containerd. Each version of an archive is imported once.
 type Images struct {
-	Command  []string `json:"command"`  // to which an archive's path is added
-	Needed   []string `json:"needed"`   // archives that components wait for
+	Command  []string `json:"command"`  // the archive's path is appended
+	Needed   []string `json:"needed"`   // imported first; components wait for them
 	Archives []string `json:"archives"` // imported once the API server is ready
 	API      API      `json:"api"`
-	Extra    string   `json:"extra"`  // a directory of more archives, *.tar
-	Notes    string   `json:"notes"`  // directory of notes of what was imported
-	All      string   `json:"all"`    // file that is made once all are there
-	Socket   string   `json:"socket"` // containerd's
+	Extra    string   `json:"extra"`  // contains additional *.tar archives
+	Notes    string   `json:"notes"`  // contains one marker file per imported archive
+	All      string   `json:"all"`    // created once all archives are imported
+	Socket   string   `json:"socket"` // containerd's socket
 }
 
-// Read reads a description.
+// Read reads a HostConfig from a JSON file.
 func Read(file string) (Description, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -76,7 +76,7 @@ func Read(file string) (Description, error) {
 	return description, nil
 }
 
-// Write writes a description.
+// Write atomically writes the configuration as JSON.
 func (d Description) Write(file string) error {
 	data, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {

@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// importImages imports every archive that was not imported in its present version, the needed ones
-// first, and tries again until all are there.
+// importImages imports all new or changed archives, starting with the required ones, and retries until it succeeds.
 func (s supervisor) importImages(ctx context.Context) {
 	for wait := time.Duration(0); s.awaitFile(ctx, s.Images.Socket); {
 		err := s.importAll(ctx)
@@ -52,7 +51,7 @@ func (s supervisor) importAll(ctx context.Context) error {
 	return os.WriteFile(s.Images.All, nil, 0o600)
 }
 
-// importEach imports archives one after another.
+// importEach imports archives sequentially, skipping those that are already imported.
 func (s supervisor) importEach(archives []string) error {
 	if err := os.MkdirAll(s.Images.Notes, 0o700); err != nil {
 		return fmt.Errorf("cannot create the directory for image metadata: %w", err)
@@ -82,7 +81,7 @@ func (s supervisor) importEach(archives []string) error {
 	return nil
 }
 
-// Note remembers that an archive was imported in its present version.
+// Note records that the current version of an archive has been imported.
 func (i Images) Note(archive string) error {
 	note, err := i.note(archive)
 	if err != nil {
@@ -91,7 +90,7 @@ func (i Images) Note(archive string) error {
 	return os.WriteFile(note, nil, 0o600)
 }
 
-// note names the file that says that this version of an archive was imported.
+// note returns the marker file for the current version of an archive.
 func (i Images) note(archive string) (string, error) {
 	info, err := os.Stat(archive)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// prepare makes the namespaces this process was started in the place's own. Nothing of it is seen outside.
+// prepare sets up the mounts, host name and sysctls of the emulated host. None of the changes are visible outside it.
 func (d Description) prepare() error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make mounts private: %w", err)
@@ -36,8 +36,8 @@ func (d Description) prepare() error {
 	return d.setNetworkSysctls()
 }
 
-// setNetworkSysctls writes those of the place's own network namespace. IPv6 is off unless the sandbox gives addresses
-// of it, so that none of the machine's real network can be learnt or used.
+// setNetworkSysctls sets the sysctls of the host's network namespace. IPv6 is disabled unless the sandbox is dual-stack, so that the host
+// cannot learn or use addresses of the machine's real network.
 func (d Description) setNetworkSysctls() error {
 	settings := map[string]string{}
 	if !d.IPv6 {
@@ -55,7 +55,7 @@ func (d Description) setNetworkSysctls() error {
 	return nil
 }
 
-// mount covers the target, and lets directories below it that must stay visible show through.
+// mount mounts over the target, then bind-mounts the keep directories under it so that they stay visible.
 func (c Cover) mount(keep []string) error {
 	if c.Make {
 		if err := os.MkdirAll(c.Target, 0o755); err != nil {
@@ -97,8 +97,7 @@ func (c Cover) mount(keep []string) error {
 	return nil
 }
 
-// coverSysctl puts a private file with the present value over a machine-wide setting. A setting that
-// this kernel lacks needs none.
+// coverSysctl bind-mounts a private copy over a machine-wide sysctl. It skips sysctls that the kernel does not have.
 func coverSysctl(name, dir string) error {
 	path := filepath.Join("/proc/sys", name)
 	value, err := os.ReadFile(path)

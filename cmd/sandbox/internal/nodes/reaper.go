@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// reaper starts children and waits for all processes of the place, children and orphans alike: process
-// 1 must (pid_namespaces(7)), and os/exec can only wait for its own.
+// reaper starts child processes and reaps all processes of the host, including orphans, as PID 1 must (pid_namespaces(7)). os/exec can
+// wait only for the processes that it started.
 type reaper struct {
-	mu      sync.Mutex // held from a child's start until it is known, so that its end is not missed
+	mu      sync.Mutex // held until a new child is registered, so that its exit is not missed
 	waiting map[int]chan syscall.WaitStatus
 }
 
-// newReaper reaps until the process ends.
+// newReaper returns a reaper that handles SIGCHLD for the lifetime of the process.
 func newReaper() *reaper {
 	r := &reaper{waiting: map[int]chan syscall.WaitStatus{}}
 	ended := make(chan os.Signal, 1)
@@ -32,7 +32,7 @@ func newReaper() *reaper {
 	return r
 }
 
-// reap collects everything that has ended; one signal may stand for several ends.
+// reap reaps all exited processes, because one SIGCHLD may represent several.
 func (r *reaper) reap() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +52,7 @@ func (r *reaper) reap() {
 	}
 }
 
-// run starts a process and waits until it ends; what it writes goes to log.
+// run runs a process to completion, with its output redirected to log.
 func (r *reaper) run(args, env []string, log *os.File) error {
 	null, err := os.Open(os.DevNull)
 	if err != nil {
@@ -81,15 +81,13 @@ func (r *reaper) run(args, env []string, log *os.File) error {
 	return nil
 }
 
-// The waits between the starts of a component that keeps ending: from first, doubled up to longest, and
-// from first again once it has run for steady.
+// The restart backoff of a component doubles up to the maximum, and resets after the component has run for backoffResetAfter.
 const (
 	firstWait   = 200 * time.Millisecond
 	longestWait = 5 * time.Second
 	steady      = 10 * time.Second
 )
 
-// backOff gives the wait before the next start.
 func backOff(last, ran time.Duration) time.Duration {
 	if last == 0 || ran >= steady {
 		return firstWait

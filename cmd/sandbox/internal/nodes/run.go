@@ -15,11 +15,10 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
 )
 
-// filePoll is how often a file is looked for that another component makes.
 const filePoll = 20 * time.Millisecond
 
-// Run is process 1 of a place. It waits on proceed for the network to be made, and ends with ctx, or at
-// once when whoever was to make the network died.
+// Run runs the init process of an emulated host until ctx is done. It first waits for the parent to signal on proceed that the network is
+// configured, and fails if the parent exits instead.
 func Run(ctx context.Context, file string, proceed io.Reader, narrate io.Writer) error {
 	description, err := Read(file)
 	if err != nil {
@@ -40,10 +39,9 @@ func Run(ctx context.Context, file string, proceed io.Reader, narrate io.Writer)
 		return fmt.Errorf("record that host %s has started: %w", description.HostName, err)
 	}
 	<-ctx.Done()
-	return nil // what runs in the place ends with process 1
+	return nil // All processes of the host exit with PID 1.
 }
 
-// awaitProceed waits to be told to go on.
 func awaitProceed(proceed io.Reader, place string) error {
 	line, err := bufio.NewReader(proceed).ReadString('\n')
 	if line == namespaces.Proceed {
@@ -52,15 +50,15 @@ func awaitProceed(proceed io.Reader, place string) error {
 	return errors.Join(fmt.Errorf("host %s was not connected to the network: its parent process exited", place), err)
 }
 
-// supervisor runs the components of a place.
+// supervisor runs the components of an emulated host.
 type supervisor struct {
 	Description
 	reaper   *reaper
 	narrate  io.Writer
-	imported chan struct{} // closed when the needed images are there
+	imported chan struct{} // closed after the import
 }
 
-// start begins everything; it goes on until ctx ends.
+// start starts the image import and all components in the background. They run until ctx is done.
 func (s supervisor) start(ctx context.Context) error {
 	if err := os.MkdirAll(s.Logs, 0o700); err != nil {
 		return fmt.Errorf("create the log directory: %w", err)
@@ -81,7 +79,7 @@ func (s supervisor) start(ctx context.Context) error {
 	return nil
 }
 
-// supervise runs one component again and again.
+// supervise runs one component, and restarts it with backoff whenever it exits.
 func (s supervisor) supervise(ctx context.Context, component Component, log *os.File) {
 	if component.Images {
 		select {
@@ -101,7 +99,7 @@ func (s supervisor) supervise(ctx context.Context, component Component, log *os.
 	}
 }
 
-// awaitFile waits until a file exists; false means that ctx ended before.
+// awaitFile waits until path exists. It returns false if ctx is done first.
 func (s supervisor) awaitFile(ctx context.Context, path string) bool {
 	for path != "" {
 		if _, err := os.Stat(path); err == nil {
@@ -118,7 +116,7 @@ func (s supervisor) say(format string, args ...any) {
 	fmt.Fprintf(s.narrate, "%s %s: "+format+"\n", append([]any{time.Now().Format(time.RFC3339Nano), s.HostName}, args...)...)
 }
 
-// pause waits; false means that ctx ended before.
+// pause sleeps for d. It returns false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

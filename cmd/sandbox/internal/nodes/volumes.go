@@ -11,9 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openVolumes lets every user write to the volumes in a directory, from the moment they are made. The host-path
-// provisioner makes them for root alone, and the kubelet gives none of them to the pods' group, as it does with the
-// disks of clouds.
+// openVolumes makes existing and newly created volumes writable for all users. The hostPath provisioner creates them writable only for
+// root, and the kubelet does not apply fsGroup to them as it does to cloud disks.
 func (s supervisor) openVolumes(ctx context.Context) error {
 	if s.Volumes == "" {
 		return nil
@@ -29,7 +28,7 @@ func (s supervisor) openVolumes(ctx context.Context) error {
 	}
 	context.AfterFunc(ctx, func() { _ = events.Close() })
 	go func() {
-		buffer := make([]byte, 4096) // what happened does not matter, only that something did
+		buffer := make([]byte, 4096) // Any event triggers a full pass, so its contents are ignored.
 		for err := error(nil); err == nil; _, err = events.Read(buffer) {
 			s.open()
 		}
@@ -37,7 +36,6 @@ func (s supervisor) openVolumes(ctx context.Context) error {
 	return nil
 }
 
-// open opens the volumes that are there.
 func (s supervisor) open() {
 	volumes, err := filepath.Glob(filepath.Join(s.Volumes, "*"))
 	for _, volume := range volumes {

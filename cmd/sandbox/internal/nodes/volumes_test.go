@@ -9,7 +9,6 @@ import (
 	"time"
 )
 
-// Volumes that are there and those that are made later may be written by every user.
 func TestOpenVolumes(t *testing.T) {
 	dir := t.TempDir()
 	made := func(name string) string {

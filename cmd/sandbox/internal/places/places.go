@@ -1,7 +1,8 @@
-// Package places knows who is in a sandbox with real containers, and what each may reach. Pure.
+// Package hosts computes the emulated hosts of a sandbox with real containers, with their routes and packet filters. It performs no I/O.
+// Start with NewLayout.
 //
-// A place is one set of namespaces (network, mount, pid, host name) with one address on the sandbox's
-// bridge: the control plane of a cluster, one of its nodes, or an outside place where clients live.
+// An emulated host is a set of namespaces (network, mount, PID, IPC and UTS) with one address on the sandbox's bridge. It runs a
+// cluster's control plane, one of its nodes, or clients.
 package places
 
 import (
@@ -12,36 +13,36 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Kind tells what runs in a place.
+// Kind is the role of an emulated host.
 type Kind string
 
-// The kinds of places.
+// The kinds of emulated hosts.
 const (
 	ControlPlane Kind = "control plane"
 	Node         Kind = "node"
 	Outside      Kind = "outside"
 )
 
-// Place is one set of namespaces.
+// Place is one emulated host.
 type Place struct {
 	Name    string
 	Kind    Kind
-	Side    string       // what a partition names: the cluster, or the outside place itself
-	Index   int          // of the cluster in the sandbox, or of the outside place
-	Number  int          // of the node in its cluster
-	Zone    string       // of a node
+	Side    string       // the name that partitions use: the cluster's, or the client host's own
+	Index   int          // of the cluster or client host in the sandbox's spec
+	Number  int          // within the cluster; nodes only
+	Zone    string       // nodes only
 	Address netip.Addr   // on the bridge
-	Pods    netip.Prefix // what a node hands out
+	Pods    netip.Prefix // the pod CIDR; nodes only
 }
 
-// Map is who is where in one sandbox.
+// Map lists the emulated hosts of one sandbox and their addresses.
 type Map struct {
 	Plan   addresses.Plan
-	Places []Place // clusters in order, each its control plane and then its nodes; then outside places
+	Places []Place // each cluster's control plane and nodes, then the client hosts
 	spec   *state.Spec
 }
 
-// Of lays out a sandbox.
+// Of computes the layout of a sandbox from its spec.
 func Of(spec *state.Spec) (Map, error) {
 	plan, err := addresses.Parse(spec.Network)
 	if err != nil {
@@ -66,10 +67,10 @@ func Of(spec *state.Spec) (Map, error) {
 	return m, nil
 }
 
-// NodeName names node n of a cluster, in Kubernetes and in the sandbox.
+// NodeName returns the name of a cluster's nth node, which is also its host name.
 func NodeName(cluster string, n int) string { return fmt.Sprintf("%s-n%d", cluster, n) }
 
-// Of gives the places of one side of a partition: a whole cluster, or one outside place.
+// Of returns the hosts on one side of a partition: a whole cluster, or one client host.
 func (m Map) Of(side string) []Place {
 	var found []Place
 	for _, place := range m.Places {
@@ -80,7 +81,7 @@ func (m Map) Of(side string) []Place {
 	return found
 }
 
-// Find gives the place of that name; the error names those of the wanted kind.
+// Find returns the host with the given name and kind, or an error that lists the hosts of that kind.
 func (m Map) Find(name string, kind Kind) (Place, error) {
 	var known []string
 	for _, place := range m.Places {
@@ -95,14 +96,14 @@ func (m Map) Find(name string, kind Kind) (Place, error) {
 	return Place{}, fmt.Errorf("sandbox %s has no %s %q; available: %v", m.spec.Name, kind, name, known)
 }
 
-// Route says through which address a network is reached.
+// Route is a destination network and its gateway.
 type Route struct {
 	To  netip.Prefix
 	Via netip.Addr
 }
 
-// Routes are those to all pods, as seen from a place; the zero Place is the machine itself, which has no IPv6 here. The
-// rest is on the bridge.
+// Routes returns the routes from a host to the pods of all other nodes. The zero Host means this machine, which gets no IPv6 routes. Host
+// addresses need no routes, because they are on the bridge.
 func (m Map) Routes(from Place) []Route {
 	var routes []Route
 	for _, place := range m.Places {
@@ -119,7 +120,7 @@ func (m Map) Routes(from Place) []Route {
 	return routes
 }
 
-// sources are all addresses that packets of a side come from.
+// sources returns the host and pod CIDRs of one side of a partition.
 func (m Map) sources(side string) []netip.Prefix {
 	for c, cluster := range m.spec.Clusters {
 		if cluster.Name == side {
@@ -135,13 +136,13 @@ func (m Map) sources(side string) []netip.Prefix {
 	return nil
 }
 
-// Filter is what a place takes from others while partitions last.
+// Filter lists the sources whose packets a host drops during network partitions.
 type Filter struct {
-	Silent []netip.Prefix // nothing from here arrives
-	Deaf   []netip.Prefix // no new connection from here is taken; answers arrive
+	Silent []netip.Prefix
+	Deaf   []netip.Prefix // drops new connections, but accepts replies
 }
 
-// Filter gives what the sandbox's partitions mean at a place.
+// Filter returns the filter that enforces the sandbox's partitions on a host.
 func (m Map) Filter(at Place) Filter {
 	var filter Filter
 	for _, partition := range m.spec.Partitions {
@@ -157,7 +158,7 @@ func (m Map) Filter(at Place) Filter {
 	return filter
 }
 
-// Sides names what partitions can be between: clusters, then outside places.
+// Sides returns the names that a partition can refer to: the clusters, then the client hosts.
 func (m Map) Sides() []string {
 	var sides []string
 	for _, cluster := range m.spec.Clusters {

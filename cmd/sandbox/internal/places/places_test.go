@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// layout is two clusters of two nodes, and a client.
+// layout returns two clusters with three nodes each, and one client host.
 func layout(t *testing.T, partitions ...state.Partition) Map {
 	t.Helper()
 	m, err := Of(&state.Spec{
@@ -43,7 +43,7 @@ func TestEverybodyKnowsThePodsOfOthers(t *testing.T) {
 	for _, place := range append(m.Places, Place{}) {
 		want := 6
 		if place.Kind == Node {
-			want = 5 // its own pods are behind its own bridge
+			want = 5 // A node reaches its own pods through its pod bridge.
 		}
 		routes := m.Routes(place)
 		if len(routes) != want {
@@ -57,7 +57,7 @@ func TestEverybodyKnowsThePodsOfOthers(t *testing.T) {
 	}
 }
 
-// TestDualStack: whoever has IPv6 reaches all pods by it as well, and a partition is one for both families.
+// Hosts get IPv6 routes to all pods, and a partition applies to both IP families.
 func TestDualStack(t *testing.T) {
 	m, err := Of(&state.Spec{
 		Name: "s", Network: "198.18.64.0/18", Nodes: 1, DualStack: true, Partitions: []state.Partition{{From: "a", To: "b"}},
@@ -92,7 +92,7 @@ func TestFilter(t *testing.T) {
 		prefixes("198.18.64.128/32")
 	tests := map[string]struct {
 		partitions []state.Partition
-		want       map[string]Filter // by place
+		want       map[string]Filter // by host name
 	}{
 		"none": {nil, map[string]Filter{"a": {}, "b-n1": {}, "client": {}}},
 		"both ways": {

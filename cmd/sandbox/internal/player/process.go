@@ -1,5 +1,5 @@
-// Package player starts and ends the sandbox's background process, which plays pods, volumes and the
-// database (package kubelet).
+// Package daemon starts and stops the sandbox's background process, which runs the simulator (package kubelet). Start with EnsureRunning
+// and Stop.
 package player
 
 import (
@@ -22,17 +22,17 @@ import (
 )
 
 const (
-	poll      = 30 * time.Millisecond // how often a starting or ending player is looked at
-	endGrace  = 5 * time.Second       // how long a player may take to end before it is killed
-	logTail   = 2000                  // bytes of the log that an error repeats
-	startWait = 30 * time.Second      // how long a player may take to answer
+	poll      = 30 * time.Millisecond
+	endGrace  = 5 * time.Second // between SIGTERM and SIGKILL
+	logTail   = 2000            // included in startup errors
+	startWait = 30 * time.Second
 )
 
-// Runs tells whether the sandbox's player is there: it holds a lock for as long as it lives.
+// Runs reports whether the sandbox's simulator is running, by checking the lock that it holds.
 func Runs(dir state.Dir) (bool, error) { return state.Held(dir.PlayerLock()) }
 
-// Claim makes this process the sandbox's player: it takes the lock and writes its pid. It fails when
-// there is another. The lock goes with the process.
+// Claim registers this process as the sandbox's simulator: it takes the lock and writes the PID file. It fails if another simulator is
+// running. The lock is released by the returned function, or when the process exits.
 func Claim(ctx context.Context, dir state.Dir) (func(), error) {
 	if running, err := Runs(dir); err != nil || running {
 		return nil, errors.Join(fmt.Errorf("the simulator of sandbox %s is already running (lock %s)", dir.Name, dir.PlayerLock()), err)
@@ -48,8 +48,8 @@ func Claim(ctx context.Context, dir state.Dir) (func(), error) {
 	return unlock, nil
 }
 
-// Ensure starts the player if there is none, in a session of its own so that it outlives the
-// terminal, and waits until it answers.
+// Ensure starts the simulator if it is not running, and waits until it responds. The simulator runs in its own session, so that it
+// outlives the terminal.
 func Ensure(ctx context.Context, paths state.Paths, dir state.Dir, spec *state.Spec) error {
 	running, err := Runs(dir)
 	if err != nil {
@@ -67,7 +67,7 @@ func Ensure(ctx context.Context, paths state.Paths, dir state.Dir, spec *state.S
 	return wait.PollUntilContextCancel(ctx, poll, true, func(ctx context.Context) (bool, error) {
 		select {
 		case err := <-exited:
-			// One that an interrupted command had just started may have been quicker.
+			// A simulator started by an interrupted command may have taken the lock first.
 			if other, _ := Runs(dir); !other {
 				return false, fmt.Errorf("the simulator exited during startup: %w; %s", err, tailOf(dir.PlayerLog()))
 			}
@@ -78,8 +78,8 @@ func Ensure(ctx context.Context, paths state.Paths, dir state.Dir, spec *state.S
 	})
 }
 
-// launch starts this program as the player, called as a program in the sandbox's directory: so it is found there
-// (processes.From) before it has claimed anything. The channel tells when it ends.
+// launch starts this executable as the simulator, and returns a channel that reports its exit. argv[0] is a path in the sandbox's
+// directory, so that [processes.From] finds the process even before it holds the lock.
 func launch(paths state.Paths, dir state.Dir) (chan error, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -107,7 +107,7 @@ func launch(paths state.Paths, dir state.Dir) (chan error, error) {
 	return exited, nil
 }
 
-// End ends the sandbox's player, if there is one, and waits until it is gone.
+// End stops the sandbox's simulator, if it is running, and waits for it to exit.
 func End(ctx context.Context, dir state.Dir) error {
 	deadline := time.Now().Add(endGrace)
 	signal := syscall.SIGTERM
@@ -119,7 +119,7 @@ func End(ctx context.Context, dir state.Dir) error {
 		}
 		data, err := os.ReadFile(dir.PlayerPID())
 		if errors.Is(err, fs.ErrNotExist) {
-			return false, nil // it has just claimed the lock and not written its pid yet
+			return false, nil // It holds the lock, but has not written its PID yet.
 		}
 		pid, err := strconv.Atoi(strings.TrimSpace(string(data)))
 		if err != nil {
@@ -138,7 +138,6 @@ func End(ctx context.Context, dir state.Dir) error {
 	})
 }
 
-// tailOf is the end of a log, for an error.
 func tailOf(path string) string {
 	data, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// envRole makes this test binary a player: it claims the sandbox, says so, and waits to be ended.
+// envRole makes the test binary act as the named sandbox's simulator: it takes the lock, prints "claimed" and sleeps.
 const envRole = "SANDBOX_TEST_PLAYER"
 
 func TestMain(m *testing.M) {
@@ -37,12 +37,12 @@ func pretend(name string) int {
 		return 1
 	}
 	_, _ = os.Stdout.WriteString("claimed\n")
-	for { // not select {}, which without cgo is a deadlock that Go ends
+	for { // Without cgo, the runtime would report select {} as a deadlock.
 		time.Sleep(time.Minute)
 	}
 }
 
-// start runs this binary as a player of the sandbox and gives what it says first.
+// start runs the test binary as a simulator, and returns its first line of output.
 func start(t *testing.T, paths state.Paths, name string) (*exec.Cmd, string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

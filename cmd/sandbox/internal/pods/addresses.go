@@ -5,15 +5,15 @@ import (
 	"net/netip"
 )
 
-// Addresses hands out the pod addresses of one cluster, each one higher than the one before, so that
-// an address comes back only after the whole network was used. Not safe for concurrent use.
+// Addresses allocates the pod IPs of one cluster sequentially, so that an address is reused only after the range is exhausted. It is not
+// safe for concurrent use.
 type Addresses struct {
 	prefix netip.Prefix
 	last   netip.Addr
 	used   map[netip.Addr]bool
 }
 
-// NewAddresses hands out addresses of the network cidr after last, which may be zero.
+// NewAddresses returns an allocator for cidr that continues after last, which may be the zero value.
 func NewAddresses(cidr string, last netip.Addr) (*Addresses, error) {
 	prefix, err := netip.ParsePrefix(cidr)
 	if err != nil {
@@ -25,20 +25,20 @@ func NewAddresses(cidr string, last netip.Addr) (*Addresses, error) {
 	return &Addresses{prefix: prefix.Masked(), last: last, used: map[netip.Addr]bool{}}, nil
 }
 
-// Last is the address handed out last; a player that starts again goes on after it.
+// Last returns the most recently allocated address, after which a restarted simulator continues.
 func (a *Addresses) Last() netip.Addr { return a.last }
 
-// Use notes that a pod has the address already.
+// Use records that a pod already has the address.
 func (a *Addresses) Use(address netip.Addr) {
 	if a.prefix.Contains(address) {
 		a.used[address] = true
 	}
 }
 
-// Free gives an address back. It is not handed out before all others were.
+// Free frees an address. It is not reused until the allocator wraps around.
 func (a *Addresses) Free(address netip.Addr) { delete(a.used, address) }
 
-// Next hands out an address. The network's first and last are never used.
+// Next returns the next free address. It never returns the first or last address of the CIDR.
 func (a *Addresses) Next() (netip.Addr, error) {
 	first := a.prefix.Addr()
 	address := a.last

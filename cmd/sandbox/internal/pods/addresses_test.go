@@ -7,8 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The rule, by brute force: the next address is the first after the last one, going round, that
-// nobody holds.
+// The allocator must match a brute-force model: the first free address after the last one, wrapping around.
 func TestAddressesGoRoundTheNetwork(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		addresses, err := NewAddresses("10.1.2.0/28", netip.Addr{})
@@ -40,7 +39,6 @@ func TestAddressesGoRoundTheNetwork(t *testing.T) {
 	})
 }
 
-// address is the network's host with that number.
 func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{10, 1, 2, byte(host)}) }
 
 func TestAddressesGoOnAfterTheLast(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package pods decides, as a kubelet would, what a pod's status is at a given moment: pulling,
-// running, ready, crashing, ending. It is pure: time, addresses and the database's word come in.
+// Package pods computes a simulated pod's status at a given time, as a kubelet would: pulling, running, ready, crash-looping or
+// terminating. It performs no I/O; the time, IP addresses and database readiness are inputs. Start with DecideStatus.
 package pods
 
 import (
@@ -9,54 +9,54 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Image tags by which a pod asks to fail.
+// Image tags that inject a failure.
 const (
 	BrokenTag = "broken" // the image can never be pulled
-	CrashTag  = "crash"  // the container exits with code 1 as soon as it runs
+	CrashTag  = "crash"  // the container exits immediately with code 1
 )
 
-// Delays are how long things take on a cluster's nodes.
+// Delays configures the timing of pods on a cluster's nodes.
 type Delays struct {
-	Pull         time.Duration `json:"pull_ns"`          // from binding until containers run
-	Start        time.Duration `json:"start_ns"`         // from running until ready
-	Termination  time.Duration `json:"termination_ns"`   // from deletion until the pod is gone, at most its grace period
-	CrashFirst   time.Duration `json:"crash_first_ns"`   // first wait of CrashLoopBackOff; it doubles
-	CrashLongest time.Duration `json:"crash_longest_ns"` // where the doubling ends
+	Pull         time.Duration `json:"pull_ns"`        // from scheduled to running
+	Start        time.Duration `json:"start_ns"`       // from running to ready
+	Termination  time.Duration `json:"termination_ns"` // from deleted to removed, capped at the grace period
+	CrashFirst   time.Duration `json:"crash_first_ns"` // doubles after each restart
+	CrashLongest time.Duration `json:"crash_longest_ns"`
 }
 
-// pullRetry is how long ErrImagePull stands before it becomes ImagePullBackOff.
+// pullRetry is how long ErrImagePull lasts before it becomes ImagePullBackOff. It is also the retry interval for mounts.
 const pullRetry = 500 * time.Millisecond
 
-// Timeline is what happened to one pod so far, to the millisecond (a pod's status knows seconds).
+// Timeline records a pod's lifecycle events more precisely than its status, whose timestamps are whole seconds.
 type Timeline struct {
-	Bound   time.Time // first seen on its node
-	Started time.Time // containers run since; zero before
-	Deleted time.Time // deletion first seen; zero before
-	Crashed time.Time // when crashing containers last exited
-	Crashes int32     // how often they did
+	Bound   time.Time // when the pod was first observed on a node
+	Started time.Time // zero until the containers start
+	Deleted time.Time // when the deletion was first observed, or zero
+	Crashed time.Time // zero unless the containers are crash-looping
+	Crashes int32
 }
 
-// Facts are what a decision needs to know beside the pod.
+// Facts holds everything besides the pod that determines its status.
 type Facts struct {
 	PodIP  string
 	HostIP string
 	Delays Delays
-	Judged bool // what the pod runs decides when it is ready, as a database does
-	Ready  bool // it says that it is
-	Lasts  bool // the pod runs until it is ended, although it is a Job's
-	// Unmounted: a volume of the pod cannot be mounted yet. Fails: its containers exit as soon as they run, as with CrashTag.
+	Judged bool // the workload, such as a database, determines readiness
+	Ready  bool // the workload's readiness, if ReportsReadiness is set
+	Lasts  bool // keeps running although a Job owns it
+	// MountPending means that a volume cannot be mounted yet. FailsOnStart has the same effect as CrashImageTag.
 	Unmounted, Fails bool
 }
 
-// Decision is what to do about a pod now.
+// Decision is the action to take for a pod.
 type Decision struct {
-	Status  *corev1.PodStatus // to be written if it differs; nil if there is nothing to say
-	Remove  bool              // its end has come: delete it from the API
-	Running bool              // its normal containers run
-	Wake    time.Duration     // decide again after this long, even if nothing happens; 0 is never
+	Status  *corev1.PodStatus // to be written if it has changed; nil if there is no update
+	Remove  bool              // the pod has terminated and must be deleted
+	Running bool              // the regular containers are running
+	Wake    time.Duration     // 0 means no requeue
 }
 
-// Decide advances the timeline to now and says what the pod's status is then.
+// Decide advances the timeline to now, and returns the pod's status at that time.
 func Decide(pod *corev1.Pod, line *Timeline, facts Facts, now time.Time) Decision {
 	if pod.Spec.NodeName == "" || (finished(pod) && pod.DeletionTimestamp == nil) {
 		return Decision{}
@@ -88,7 +88,7 @@ func Decide(pod *corev1.Pod, line *Timeline, facts Facts, now time.Time) Decisio
 	}
 }
 
-// untilStart is how long a pod that was bound so long ago waits for its image, or until its volumes are looked at again.
+// untilStart returns the time until the image is pulled, or until a pending mount is retried.
 func (f Facts) untilStart(since time.Duration) time.Duration {
 	if f.Unmounted {
 		return pullRetry
@@ -96,8 +96,8 @@ func (f Facts) untilStart(since time.Duration) time.Duration {
 	return f.Delays.Pull - since
 }
 
-// decideEnd lets a deleted pod run down: a database drains at once, and the pod goes when the
-// termination delay or its grace period is over.
+// decideEnd handles a deleted pod. A database starts draining immediately, and the pod is removed after the termination delay or its
+// grace period, whichever is shorter.
 func decideEnd(pod *corev1.Pod, line *Timeline, facts Facts, now time.Time) Decision {
 	if line.Deleted.IsZero() {
 		line.Deleted = now
@@ -112,7 +112,7 @@ func decideEnd(pod *corev1.Pod, line *Timeline, facts Facts, now time.Time) Deci
 	return Decision{Remove: true}
 }
 
-// resume takes the timeline of a pod that another player started from its status.
+// resume initializes the timeline, using the status that a previous simulator may have written.
 func (l *Timeline) resume(pod *corev1.Pod, now time.Time) {
 	l.Bound = now
 	if pod.Status.StartTime != nil {
@@ -128,11 +128,10 @@ func (l *Timeline) resume(pod *corev1.Pod, now time.Time) {
 	}
 }
 
-// advanceCrash lets containers with the crash tag exit, or exit again when their back-off is over,
-// and gives the time to the next exit.
+// advanceCrash records the crashes that have occurred up to now, and returns the time until the next one.
 func (l *Timeline) advanceCrash(crashes bool, delays Delays, now time.Time) time.Duration {
 	if !crashes {
-		if !l.Crashed.IsZero() { // what kept it from running was mended
+		if !l.Crashed.IsZero() { // The cause of the crashes has been fixed.
 			l.Started, l.Crashed, l.Crashes = now, time.Time{}, 0
 		}
 		return 0
@@ -149,10 +148,10 @@ func (l *Timeline) advanceCrash(crashes bool, delays Delays, now time.Time) time
 	}
 }
 
-// shortestBackOff keeps a crashing pod from being written without pause.
+// shortestBackOff limits the rate of status updates for a crashing pod.
 const shortestBackOff = 100 * time.Millisecond
 
-// backOff is the wait after the n-th restart: it doubles from first to longest.
+// backOff returns the delay after the given number of restarts.
 func backOff(delays Delays, restarts int32) time.Duration {
 	wait := delays.CrashFirst
 	for ; restarts > 0 && wait < delays.CrashLongest; restarts-- {
@@ -161,21 +160,17 @@ func backOff(delays Delays, restarts int32) time.Duration {
 	return max(min(wait, delays.CrashLongest), shortestBackOff)
 }
 
-// crashes tells whether the containers exit as soon as they run.
 func crashes(pod *corev1.Pod, facts Facts) bool { return facts.Fails || anyTagged(pod, CrashTag) }
 
-// finished tells whether the pod has come to its end by itself.
 func finished(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
-// tagged tells whether the image has that tag.
 func tagged(image, tag string) bool {
 	image, _, _ = strings.Cut(image, "@")
 	return strings.HasSuffix(image, ":"+tag)
 }
 
-// anyTagged tells whether a container's image has that tag.
 func anyTagged(pod *corev1.Pod, tag string) bool {
 	for i := range pod.Spec.Containers {
 		if tagged(pod.Spec.Containers[i].Image, tag) {

@@ -31,7 +31,7 @@ func testFacts() Facts {
 	}}
 }
 
-// play decides at each moment in turn, writing the status back, and gives the last decision.
+// play updates the pod's status at each of the given times, and returns the last decision.
 func play(t *testing.T, pod *corev1.Pod, line *Timeline, facts Facts, moments ...int) Decision {
 	t.Helper()
 	var decision Decision
@@ -80,7 +80,7 @@ func TestAPodRunsAtOnceAndIsReadyAfterItsDelay(t *testing.T) {
 	}
 }
 
-// What is decided a moment later must equal what the API gives back, or it would be written for ever.
+// A recomputed status must equal the stored one; otherwise the simulator would update it forever.
 func TestTheStatusIsSteady(t *testing.T) {
 	for _, image := range []string{"nginx:1", "app:broken", "app:crash"} {
 		pod, line := testPod(image), &Timeline{}

@@ -10,16 +10,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// phase is how far a pod has come.
 type phase int
 
 const (
-	phasePulling phase = iota // images are being pulled
-	phaseStarted              // containers run, or have failed to
+	phasePulling phase = iota
+	phaseStarted       // containers are running or have failed to start
 )
 
-// statusOf builds the status of a pod on a node, starting from the one it has, so that what others
-// wrote and the times of what has not changed stay.
+// statusOf updates a copy of a scheduled pod's status. It preserves the fields of other writers and the timestamps of unchanged
+// conditions.
 func statusOf(pod *corev1.Pod, line *Timeline, facts Facts, phase phase, now time.Time) *corev1.PodStatus {
 	status := pod.Status.DeepCopy()
 	status.ObservedGeneration = pod.Generation
@@ -44,24 +43,22 @@ func statusOf(pod *corev1.Pod, line *Timeline, facts Facts, phase phase, now tim
 	return status
 }
 
-// isReady is what the readiness probe would say.
 func isReady(pod *corev1.Pod, line *Timeline, facts Facts, now time.Time) bool {
 	if anyTagged(pod, BrokenTag) || !line.Crashed.IsZero() || now.Sub(line.Started) < facts.Delays.Start {
 		return false
 	}
 	if facts.Judged {
-		return facts.Ready && pod.DeletionTimestamp == nil // a database that drains says so
+		return facts.Ready && pod.DeletionTimestamp == nil // A draining database reports not ready.
 	}
 	return true
 }
 
-// runsToCompletion tells whether the pod is a Job's, which succeeds once it has run.
 func runsToCompletion(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOf(pod)
 	return owner != nil && owner.Kind == "Job"
 }
 
-// podPhase is Pending until every container has run once.
+// podPhase returns Pending until every container has started once.
 func podPhase(containers []corev1.ContainerStatus, completed bool) corev1.PodPhase {
 	if completed {
 		return corev1.PodSucceeded
@@ -74,7 +71,6 @@ func podPhase(containers []corev1.ContainerStatus, completed bool) corev1.PodPha
 	return corev1.PodRunning
 }
 
-// containerStatus is what one container looks like.
 func containerStatus(
 	pod *corev1.Pod, container *corev1.Container, line *Timeline, phase phase, ready, completed bool, now time.Time,
 ) corev1.ContainerStatus {
@@ -105,7 +101,7 @@ func containerStatus(
 	return status
 }
 
-// pullFailure is how a kubelet words an image that is not there; after the first try it backs off.
+// pullFailure returns ErrImagePull at first and ImagePullBackOff later, with the kubelet's messages.
 func pullFailure(image string, since time.Duration) *corev1.ContainerStateWaiting {
 	cause := fmt.Sprintf("failed to pull and unpack image %q: failed to resolve reference %q: %s: not found", image, image, image)
 	if since < pullRetry {
@@ -117,7 +113,6 @@ func pullFailure(image string, since time.Duration) *corev1.ContainerStateWaitin
 	}
 }
 
-// setCrashed is a container that exits as soon as it runs.
 func setCrashed(status *corev1.ContainerStatus, pod *corev1.Pod, line *Timeline) {
 	status.RestartCount = line.Crashes
 	status.State.Waiting = &corev1.ContainerStateWaiting{
@@ -131,7 +126,7 @@ func setCrashed(status *corev1.ContainerStatus, pod *corev1.Pod, line *Timeline)
 	}
 }
 
-// initStatus is an init container that has done its work, or a sidecar that runs.
+// initStatus returns the status of a completed init container or a running sidecar.
 func initStatus(pod *corev1.Pod, container *corev1.Container, line *Timeline, phase phase) corev1.ContainerStatus {
 	status := corev1.ContainerStatus{Name: container.Name, Image: container.Image, Started: new(bool)}
 	if phase == phasePulling {
@@ -153,7 +148,6 @@ func initStatus(pod *corev1.Pod, container *corev1.Container, line *Timeline, ph
 	return status
 }
 
-// setConditions writes the conditions that a kubelet owns.
 func setConditions(pod *corev1.Pod, status *corev1.PodStatus, phase phase, ready, completed bool, now time.Time) {
 	set := func(kind corev1.PodConditionType, value bool, reason, message string) {
 		setCondition(status, corev1.PodCondition{
@@ -175,7 +169,6 @@ func setConditions(pod *corev1.Pod, status *corev1.PodStatus, phase phase, ready
 	set(corev1.PodScheduled, true, "", "")
 }
 
-// unready names the containers that are not ready.
 func unready(status *corev1.PodStatus) []string {
 	var names []string
 	for _, container := range status.ContainerStatuses {
@@ -186,7 +179,7 @@ func unready(status *corev1.PodStatus) []string {
 	return names
 }
 
-// stamp is a time as the API keeps it, in whole seconds, so that what was written equals what is read.
+// stamp truncates t to whole seconds, as the API does, so that a status compares equal after a round trip.
 func stamp(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
 func stampOf(t time.Time) *metav1.Time {
@@ -201,7 +194,7 @@ func conditionStatus(value bool) corev1.ConditionStatus {
 	return corev1.ConditionFalse
 }
 
-// setCondition replaces the condition of that type; its time changes only if its status does.
+// setCondition adds or replaces a condition. LastTransitionTime changes only if the status does.
 func setCondition(status *corev1.PodStatus, condition corev1.PodCondition) {
 	for i := range status.Conditions {
 		existing := &status.Conditions[i]
@@ -218,12 +211,11 @@ func setCondition(status *corev1.PodStatus, condition corev1.PodCondition) {
 	status.Conditions = append(status.Conditions, condition)
 }
 
-// imageID is an invented but steady digest of the image.
 func imageID(image string) string {
 	return image + "@sha256:" + digest(image)
 }
 
-// containerID is an invented but steady id of one run of a container.
+// containerID returns a deterministic ID for one run of a container.
 func containerID(pod *corev1.Pod, container string, restarts int32) string {
 	return "containerd://" + digest(fmt.Sprintf("%s/%s/%d", pod.UID, container, restarts))
 }

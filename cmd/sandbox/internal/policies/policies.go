@@ -1,4 +1,4 @@
-// Package policies tells what NetworkPolicies let through, by the rules of networking.k8s.io/v1.
+// Package policies evaluates networking.k8s.io/v1 NetworkPolicies for the simulator. Start with AllowsConnection.
 package policies
 
 import (
@@ -12,22 +12,22 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// End is one end of a connection.
+// End is the source or destination of a connection.
 type End struct {
 	Address   netip.Addr
-	Namespace string     // of a pod in the cluster whose policies are asked; empty: it is none
-	Pod       labels.Set // its labels
+	Namespace string // empty unless the endpoint is a pod in the policies' cluster
+	Pod       labels.Set
 }
 
-// Port is where the connection goes.
+// Port is the destination port of a connection.
 type Port struct {
 	Protocol string // TCP or UDP
 	Number   int32
-	Name     string // in the pod that listens there
+	Name     string // the container port's name in the destination pod
 }
 
-// Admit tells whether the policies of a pod's namespace let it connect to the other end (Egress), or be connected from
-// there (Ingress). A pod that none selects may do anything.
+// Admit reports whether the policies in the pod's namespace allow a connection to the peer (Egress) or from it (Ingress). A pod that no
+// policy selects is unrestricted.
 func Admit(policies []*networkingv1.NetworkPolicy, pod, other End, way networkingv1.PolicyType, port Port) bool {
 	isolated := false
 	for _, p := range policies {
@@ -44,7 +44,7 @@ func Admit(policies []*networkingv1.NetworkPolicy, pod, other End, way networkin
 	return !isolated
 }
 
-// rule is one of either direction.
+// rule is an ingress or egress rule.
 type rule struct {
 	ports []networkingv1.NetworkPolicyPort
 	peers []networkingv1.NetworkPolicyPeer
@@ -64,7 +64,7 @@ func rules(p *networkingv1.NetworkPolicy, way networkingv1.PolicyType) []rule {
 	return out
 }
 
-// hasPort: no ports are all of them.
+// hasPort reports whether port is in the list. An empty list matches all ports.
 func hasPort(ports []networkingv1.NetworkPolicyPort, port Port) bool {
 	return len(ports) == 0 || slices.ContainsFunc(ports, func(p networkingv1.NetworkPolicyPort) bool {
 		switch {
@@ -81,7 +81,7 @@ func hasPort(ports []networkingv1.NetworkPolicyPort, port Port) bool {
 	})
 }
 
-// hasPeer: no peers are all of them.
+// hasPeer reports whether peer is in the list. An empty list matches all peers.
 func hasPeer(peers []networkingv1.NetworkPolicyPeer, namespace string, other End) bool {
 	return len(peers) == 0 || slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool {
 		switch {

@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// What the policies of the documentation let through (kubernetes.io, "Network Policies").
+// The policies are based on the examples in the Kubernetes documentation (kubernetes.io, "Network Policies").
 func TestAdmit(t *testing.T) {
 	const example = `
 metadata: {name: example, namespace: default}

@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package preflight tells whether this machine can run real containers in namespaces: every right is
-// tried, in namespaces that end with the trial, so that nothing of the machine changes.
+// Package preflight checks whether this machine can run real containers. It tests each privilege in temporary namespaces, so the machine
+// is left unchanged. Start with MissingPrerequisites.
 package preflight
 
 import (
@@ -24,11 +24,10 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// ProbeCommand is the hidden command of the sandbox that runs Probe, in new namespaces.
+// ProbeCommand is the hidden sandbox command that runs ProbePrivileges in new namespaces.
 const ProbeCommand = "preflight-probe"
 
-// Missing lists what the machine lacks to run real containers whose files are below dir, each with its mend. Empty
-// means that nothing is missing.
+// Missing returns one message, including the fix, for each unmet prerequisite of running containers under dir.
 func Missing(ctx context.Context, dir string) []string {
 	if os.Geteuid() != 0 {
 		return []string{"not root: run as root (namespaces, mounts, cgroups and network links need it)"}
@@ -40,7 +39,7 @@ func Missing(ctx context.Context, dir string) []string {
 	return append(missing, namespaceRights(ctx)...)
 }
 
-// MissingToBuild lists what building the containers runtime needs beside Go: runc's start is C code.
+// MissingToBuild lists the missing C toolchain packages, which runc needs for its startup code.
 func MissingToBuild(ctx context.Context) []string {
 	compiler, err := exec.LookPath("cc")
 	if err != nil {
@@ -52,16 +51,13 @@ func MissingToBuild(ctx context.Context) []string {
 	return nil
 }
 
-// tool is a program, who calls it, and the Debian package that has it.
 type tool struct{ name, who, pkg string }
 
-// tools looks for the programs that Kubernetes calls.
 func tools() []string {
 	return absent(tool{"nft", "kube-proxy and partitions", "nftables"}, tool{"mount", "the kubelet", "mount"},
 		tool{"umount", "the kubelet", "mount"})
 }
 
-// absent lists those of the tools that are not installed.
 func absent(tools ...tool) []string {
 	var missing []string
 	for _, tool := range tools {
@@ -72,7 +68,7 @@ func absent(tools ...tool) []string {
 	return missing
 }
 
-// MissingForPolicies lists what enforcing NetworkPolicies needs beside that.
+// MissingForPolicies lists the additional unmet prerequisites of enforcing NetworkPolicies.
 func MissingForPolicies(ctx context.Context) []string {
 	missing := absent(tool{"ipset", "network policies", "ipset"}, tool{"iptables", "network policies", "iptables"})
 	if len(missing) > 0 {
@@ -85,7 +81,7 @@ func MissingForPolicies(ctx context.Context) []string {
 	return nil
 }
 
-// fileSystem looks what the containers' own overlays would lie upon: overlayfs takes no upper layer on overlayfs
+// fileSystem rejects a dir on overlayfs, which cannot hold the upper layers of containers
 // (https://docs.kernel.org/filesystems/overlayfs.html).
 func fileSystem(dir string) []string {
 	var found unix.Statfs_t
@@ -93,7 +89,7 @@ func fileSystem(dir string) []string {
 		if dir == filepath.Dir(dir) {
 			return []string{fmt.Sprintf("cannot determine the file system of the sandbox directory (%v): set %s", err, state.EnvSandboxes)}
 		}
-		dir = filepath.Dir(dir) // not made yet
+		dir = filepath.Dir(dir) // It does not exist yet.
 	}
 	if found.Type == unix.OVERLAYFS_SUPER_MAGIC {
 		return []string{fmt.Sprintf("%s is on overlayfs, which cannot store container file systems: set %s to a directory on another "+
@@ -102,13 +98,12 @@ func fileSystem(dir string) []string {
 	return nil
 }
 
-// controllers are the cgroup controllers that a kubelet needs (pkg/kubelet/cm), and runc's freezer and
-// devices.
+// controllers returns the controllers that the kubelet needs (pkg/kubelet/cm), plus freezer and devices for runc.
 func controllers() []string {
 	return []string{"cpu", "cpuacct", "cpuset", "memory", "devices", "freezer", "pids"}
 }
 
-// controlGroups looks for the version 1 hierarchies and tries to make a cgroup in each.
+// controlGroups checks that the cgroup v1 hierarchies are mounted and writable.
 func controlGroups(ctx context.Context) []string {
 	hierarchies, err := cgroups.Mounted()
 	if err != nil {
@@ -137,7 +132,7 @@ func controlGroups(ctx context.Context) []string {
 	return missing
 }
 
-// namespaceRights runs Probe in new namespaces and gives what it could not do.
+// namespaceRights runs ProbePrivileges in new namespaces, and returns its failures.
 func namespaceRights(ctx context.Context) []string {
 	self, err := os.Executable()
 	if err != nil {
@@ -156,8 +151,8 @@ func namespaceRights(ctx context.Context) []string {
 	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == '\n' })
 }
 
-// Probe tries every right that a place needs, inside the namespaces that it was started in, and gives what failed.
-// It must be the only thing that the process does.
+// Probe tries every privileged operation that an emulated host needs, and returns the failures. It modifies the current namespaces, so it
+// must run in a dedicated process.
 func Probe(ctx context.Context) []string {
 	var missing []string
 	for _, trial := range []struct {
@@ -182,7 +177,7 @@ func Probe(ctx context.Context) []string {
 	return missing
 }
 
-// mounts tries what process 1 of a place does first.
+// mounts tries the first mounts that a host's init process makes.
 func mounts(context.Context) error {
 	return errors.Join(
 		unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""),
@@ -191,7 +186,7 @@ func mounts(context.Context) error {
 	)
 }
 
-// overlay tries containerd's snapshotter, in the memory file system that mounts has put over /run.
+// overlay mounts an overlay, as containerd's snapshotter does, in the tmpfs that probeMounts mounted on /run.
 func overlay(context.Context) error {
 	var options []string
 	for _, layer := range []string{"lowerdir", "upperdir", "workdir"} {

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/cgroups"
 )
 
-// TestMain is the probe where namespaceRights starts this program again.
+// TestMain runs the probe when checkNamespacePrivileges re-executes the test binary.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == ProbeCommand {
 		for _, line := range Probe(context.Background()) {
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// programs makes a PATH with programs that end as they are told, and nothing else.
+// programs replaces PATH with a directory of scripts that exit with the given codes.
 func programs(t *testing.T, exits map[string]int) {
 	t.Helper()
 	dir := t.TempDir()
@@ -40,7 +40,7 @@ func programs(t *testing.T, exits map[string]int) {
 	t.Setenv("PATH", dir)
 }
 
-// says: one line for each text, in order, and each ends with what to do.
+// says asserts that there is one message per text, in order, and that each ends with a fix.
 func says(t *testing.T, missing []string, texts ...string) {
 	t.Helper()
 	if len(missing) != len(texts) {
@@ -81,7 +81,7 @@ func TestMissingToBuild(t *testing.T) {
 	says(t, MissingToBuild(t.Context()))
 }
 
-// A directory that is not made yet is judged by the nearest one above it that is.
+// A directory that does not exist yet is checked through its nearest existing ancestor.
 func TestFileSystem(t *testing.T) {
 	dir := t.TempDir()
 	var found unix.Statfs_t
@@ -101,7 +101,7 @@ func TestFileSystem(t *testing.T) {
 	says(t, fileSystem(filepath.Join(dir, "file", "below")), want...)
 }
 
-// Whatever this machine has, the answer fits what can be seen of it otherwise, and nothing is left behind.
+// The result must match the machine's mounted hierarchies, and the probe cgroup must be removed.
 func TestControlGroups(t *testing.T) {
 	hierarchies, err := cgroups.Mounted()
 	if err != nil {
@@ -129,8 +129,7 @@ func TestControlGroups(t *testing.T) {
 	}
 }
 
-// The probe runs in namespaces of its own: the host name and the mounts of this machine stay, and each right
-// that it lacks is named with what to do.
+// The host name and mounts must not change, and each missing privilege must come with a fix.
 func TestNamespaceRights(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
@@ -157,7 +156,7 @@ func TestNamespaceRights(t *testing.T) {
 	}
 }
 
-// Who is not root is told that alone: every other answer would follow from it.
+// Other failures are omitted, because they would all have the same cause.
 func TestMissingWithoutRoot(t *testing.T) {
 	missing := Missing(t.Context(), t.TempDir())
 	if os.Geteuid() != 0 {

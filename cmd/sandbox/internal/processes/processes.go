@@ -1,5 +1,5 @@
-// Package processes finds and ends the processes of a sandbox, also those that a crash left
-// without anybody who knows them.
+// Package processes finds and terminates a sandbox's processes by their command lines, so it also finds those that a crash orphaned.
+// Start with FindByArgsUnderDir and TerminateAll.
 package processes
 
 import (
@@ -23,7 +23,7 @@ type Process struct {
 	Args []string
 }
 
-// Name is the base name of the process's executable as it was called.
+// Name returns the base name of argv[0].
 func (p Process) Name() string {
 	if len(p.Args) == 0 {
 		return ""
@@ -31,20 +31,19 @@ func (p Process) Name() string {
 	return filepath.Base(p.Args[0])
 }
 
-// Under gives the processes that were started for files below dir: those with an argument that names
-// a path there and one of these base names. Sorted by process id.
+// Under returns the processes that have one of the executable names and an argument with a path under dir, sorted by PID.
 func Under(dir string, names ...string) ([]Process, error) {
 	return find(dir, func(process Process, prefix string) bool {
 		return slices.Contains(names, process.Name()) && mentions(process.Args, prefix)
 	})
 }
 
-// From gives the processes that were called as programs below dir, sorted by process id.
+// From returns the processes whose argv[0] is under dir, sorted by PID.
 func From(dir string) ([]Process, error) {
 	return find(dir, func(process Process, prefix string) bool { return strings.HasPrefix(process.Args[0], prefix) })
 }
 
-// find gives the processes, but this one, that belong to dir.
+// find returns the matching processes, excluding this one.
 func find(dir string, belongs func(process Process, prefix string) bool) ([]Process, error) {
 	all, err := list()
 	if err != nil {
@@ -61,7 +60,7 @@ func find(dir string, belongs func(process Process, prefix string) bool) ([]Proc
 	return found, nil
 }
 
-// mentions tells whether any argument contains the path prefix, as in --data-dir=/path.
+// mentions reports whether an argument contains the path prefix, as in --data-dir=/path.
 func mentions(args []string, prefix string) bool {
 	for _, arg := range args {
 		if strings.Contains(arg, prefix) {
@@ -71,7 +70,7 @@ func mentions(args []string, prefix string) bool {
 	return false
 }
 
-// list gives all processes: from /proc where there is one, else from ps.
+// list reads /proc, and falls back to ps.
 func list() ([]Process, error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil || len(entries) == 0 {
@@ -90,8 +89,7 @@ func list() ([]Process, error) {
 	return all, nil
 }
 
-// arguments is the command line of a process by /proc, nil where it has none: it ended meanwhile, or is
-// a kernel thread or a zombie.
+// arguments reads a process's command line from /proc. It returns nil for exited processes, zombies and kernel threads.
 func arguments(pid int) []string {
 	data, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "cmdline"))
 	if err != nil || len(data) == 0 {
@@ -100,14 +98,13 @@ func arguments(pid int) []string {
 	return strings.Split(strings.TrimRight(string(data), "\x00"), "\x00")
 }
 
-// Runs tells, by /proc, whether its pid is still that of this process: one whose command line is
-// another is another process. One that is ending has no command line any more and may still run.
+// Runs returns false only if the PID now has a different command line. A process without a command line may still be exiting.
 func (p Process) Runs() bool {
 	now := arguments(p.PID)
 	return now == nil || slices.Equal(now, p.Args)
 }
 
-// listByPS serves systems without /proc, such as macOS.
+// listByPS supports systems without /proc, such as macOS.
 func listByPS() ([]Process, error) {
 	out, err := exec.Command("ps", "-axww", "-o", "pid=,args=").Output()
 	if err != nil {
@@ -126,12 +123,11 @@ func listByPS() ([]Process, error) {
 	return all, nil
 }
 
-// endPoll is how often an ending process is looked at: a process that is no child cannot be waited for.
+// endPoll is needed because only child processes can be waited for.
 const endPoll = 20 * time.Millisecond
 
-// End stops the processes that find gives, again and again until it gives none: first asked to, then,
-// after grace, killed. It fails when ctx ends while some still run. None are left once two looks in a row
-// find none: between fork and exec a process has no command line to know it by.
+// End sends SIGTERM to the processes that find returns, and SIGKILL after grace. It fails if ctx is done while some are still running. It
+// succeeds only after two consecutive empty scans, because a process has no recognizable command line between fork and exec.
 func End(ctx context.Context, grace time.Duration, find func() ([]Process, error)) error {
 	deadline := time.Now().Add(grace)
 	ticker := time.NewTicker(endPoll)
@@ -160,7 +156,7 @@ func End(ctx context.Context, grace time.Duration, find func() ([]Process, error
 	return nil
 }
 
-// end asks a process to end, once, or kills it.
+// end sends SIGKILL if kill is set, and otherwise SIGTERM, at most once.
 func (p Process) end(kill bool, asked map[int]bool) error {
 	signal := syscall.SIGTERM
 	if kill {
@@ -175,7 +171,7 @@ func (p Process) end(kill bool, asked map[int]bool) error {
 	return nil
 }
 
-// stillThere is nil where none of the processes is.
+// stillThere returns nil if running is empty.
 func stillThere(running []Process, why error) error {
 	if len(running) == 0 {
 		return nil

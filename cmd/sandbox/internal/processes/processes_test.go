@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// run starts a shell that waits, with a command line that names a file under dir, and tells when
-// it is gone.
+// run runs script with an argument under dir, and returns a channel that reports its exit.
 func run(t *testing.T, dir, script string) (*exec.Cmd, chan error) {
 	t.Helper()
 	cmd := exec.Command("sh", "-c", script, filepath.Join(dir, "data"))
@@ -24,7 +23,7 @@ func run(t *testing.T, dir, script string) (*exec.Cmd, chan error) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
-	if _, err := stdout.Read(make([]byte, 1)); err != nil { // it has said that it is ready
+	if _, err := stdout.Read(make([]byte, 1)); err != nil { // Wait for the script to print "ready".
 		t.Fatal(err)
 	}
 	gone := make(chan error, 1)
@@ -66,7 +65,7 @@ func TestFromGivesWhatHasItsProgramThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	run(t, dir, waits) // names a file there, but its program is elsewhere
+	run(t, dir, waits) // Only an argument is under dir, not the executable.
 	program := filepath.Join(dir, "controller")
 	if err := os.Symlink(shell, program); err != nil {
 		t.Fatal(err)
@@ -99,7 +98,7 @@ func TestEndKillsWhatDoesNotListen(t *testing.T) {
 	}
 }
 
-// A process that is being started has no command line for an instant: one look finds nothing.
+// A starting process briefly has no command line, so a single scan can miss it.
 func TestEndLooksTwice(t *testing.T) {
 	dir := t.TempDir()
 	_, gone := run(t, dir, waits)

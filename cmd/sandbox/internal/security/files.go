@@ -1,5 +1,5 @@
-// Package security is how a played CockroachDB knows its nodes and clients: by the files that the pod's volumes hold,
-// judged as the real one does (pkg/security), and by real TLS handshakes.
+// Package security authenticates the nodes and clients of the simulated CockroachDB. It validates the certificates in a pod's volumes as
+// CockroachDB does (pkg/security), and performs real TLS handshakes. Start with ReadMountedFiles and Handshake.
 package security
 
 import (
@@ -12,26 +12,26 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Files are those of a directory in a container, as the kubelet mounts them.
+// Files is the contents of a directory in a container, as the kubelet would mount it.
 type Files struct {
 	data map[string][]byte
-	mode int32 // of each file
-	// group owns the files, and process is the primary group of whoever reads them. Their owner is root.
+	mode int32 // the same for all files
+	// The files are owned by root:fileGID. processGID is the primary group of the process that reads them.
 	group, process int64
-	// trusting: permissions are not checked (COCKROACH_SKIP_KEY_PERMISSION_CHECK).
+	// trusting is set by COCKROACH_SKIP_KEY_PERMISSION_CHECK.
 	trusting bool
 }
 
-// Read gives the content of a file.
+// Read returns the contents of a file, and whether it exists.
 func (f Files) Read(name string) (content []byte, found bool) {
 	content, found = f.data[name]
 	return content, found
 }
 
-// errNone is what the real one says of a directory without certificates.
+// errNone is CockroachDB's error for a directory without certificates.
 var errNone = errors.New("problem using security settings: no certificates found; does certs dir exist?")
 
-// Mounted are the files that a container has in a directory. An error that is a MissingSecret keeps the pod from starting.
+// Mounted returns the files that a container has in dir. A MissingSecretError means that the pod cannot start.
 func Mounted(pod *corev1.Pod, container *corev1.Container, dir string, secret func(name string) *corev1.Secret) (Files, error) {
 	files := Files{data: map[string][]byte{}, process: primaryGroup(pod, container)}
 	for _, v := range container.Env {
@@ -46,12 +46,12 @@ func Mounted(pod *corev1.Pod, container *corev1.Container, dir string, secret fu
 	return files, files.read(pod, volume, secret)
 }
 
-// Copied tells whether the files of a directory are copies that the pod made as it started.
+// Copied reports whether the files in dir were copied from a Secret when the pod started.
 func Copied(pod *corev1.Pod, container *corev1.Container, dir string) bool {
 	return sourceOf(pod, volumeAt(pod, container, dir)) != nil
 }
 
-// volumeAt is the volume that a container has at a directory; the zero value if it has none.
+// volumeAt returns the volume that a container mounts at dir, or the zero value.
 func volumeAt(pod *corev1.Pod, container *corev1.Container, dir string) corev1.Volume {
 	for _, mount := range container.VolumeMounts {
 		for _, volume := range pod.Spec.Volumes {
@@ -63,8 +63,8 @@ func volumeAt(pod *corev1.Pod, container *corev1.Container, dir string) corev1.V
 	return corev1.Volume{}
 }
 
-// sourceOf is the volume of Secrets that an init container has beside an empty one. It is taken to copy the files and to close the keys
-// to others, as the one of the vendor's Helm chart does.
+// sourceOf returns the Secret or projected volume that an init container mounts together with the emptyDir, or nil. The init container is
+// assumed to copy the files and restrict the keys' permissions, as in CockroachDB's Helm chart.
 func sourceOf(pod *corev1.Pod, empty corev1.Volume) *corev1.Volume {
 	for _, c := range pod.Spec.InitContainers {
 		mounts := func(v corev1.Volume) bool {
@@ -79,12 +79,12 @@ func sourceOf(pod *corev1.Pod, empty corev1.Volume) *corev1.Volume {
 	return nil
 }
 
-// MissingSecret is one that a pod mounts and that does not exist.
+// MissingSecret is the name of a mounted Secret that does not exist.
 type MissingSecret string
 
 func (m MissingSecret) Error() string { return fmt.Sprintf("secret %q not found", string(m)) }
 
-// read takes what a volume holds of Secrets.
+// read loads the Secret data of a Secret or projected volume.
 func (f *Files) read(pod *corev1.Pod, volume corev1.Volume, secret func(name string) *corev1.Secret) error {
 	f.mode = corev1.SecretVolumeSourceDefaultMode
 	var sources []corev1.SecretProjection
@@ -110,7 +110,7 @@ func (f *Files) read(pod *corev1.Pod, volume corev1.Volume, secret func(name str
 	}
 	if context := pod.Spec.SecurityContext; context != nil && context.FSGroup != nil {
 		f.group = *context.FSGroup
-		f.mode |= 0o440 // the kubelet lets the group read (pkg/volume/volume_linux.go)
+		f.mode |= 0o440 // With fsGroup, the kubelet adds group read permission (pkg/volume/volume_linux.go).
 	}
 	for _, source := range sources {
 		held := secret(source.Name)
@@ -127,7 +127,7 @@ func (f *Files) read(pod *corev1.Pod, volume corev1.Volume, secret func(name str
 	return nil
 }
 
-// primaryGroup is that of the container's process, root's where nothing is said: that is whom the image runs as.
+// primaryGroup returns the container's effective runAsGroup. It defaults to 0, because the image runs as root.
 func primaryGroup(pod *corev1.Pod, container *corev1.Container) int64 {
 	if context := container.SecurityContext; context != nil && context.RunAsGroup != nil {
 		return *context.RunAsGroup

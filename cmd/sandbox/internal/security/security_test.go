@@ -15,7 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ca signs what tests need.
 type ca struct {
 	t           *testing.T
 	certificate *x509.Certificate
@@ -47,7 +46,7 @@ func (c ca) newKey() *ecdsa.PrivateKey {
 	return key
 }
 
-// issue adds a certificate of a user to the content of a Secret.
+// issue adds the CA certificate, and a certificate and key for user, to a Secret's data.
 func (c ca) issue(data map[string][]byte, file, user string, usages []x509.ExtKeyUsage, names ...string) {
 	c.t.Helper()
 	key := c.newKey()
@@ -70,7 +69,7 @@ func both() []x509.ExtKeyUsage {
 	return []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 }
 
-// mounted are the files of a pod that mounts a Secret with a mode, as a user of the pod's security context.
+// mounted returns the files of a pod that mounts data as a Secret, with the given mode and security context.
 func mounted(t *testing.T, data map[string][]byte, mode int32, context *corev1.PodSecurityContext) (Files, error) {
 	t.Helper()
 	pod := &corev1.Pod{Spec: corev1.PodSpec{
@@ -88,7 +87,7 @@ func mounted(t *testing.T, data map[string][]byte, mode int32, context *corev1.P
 	})
 }
 
-// What the real database refuses is refused here: by the files' permissions, the users that they are for, their uses and names.
+// Like CockroachDB, the simulator rejects wrong file permissions, users, key usages and host names.
 func TestNodesAndClients(t *testing.T) {
 	t.Parallel()
 	group := func(process, files int64) *corev1.PodSecurityContext {

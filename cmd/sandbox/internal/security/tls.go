@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Node is how a node answers. It says what is wrong as the real one does at its start.
+// Node returns a node's server configuration, or the error that CockroachDB would report at startup.
 func (f Files) Node() (*tls.Config, error) {
 	pair, authorities, err := f.pair("node")
 	if err != nil {
@@ -31,7 +31,7 @@ func (f Files) Node() (*tls.Config, error) {
 	}, nil
 }
 
-// Client is how a user's command connects.
+// Client returns the configuration with which a client connects as user.
 func (f Files) Client(user string) (*tls.Config, error) {
 	pair, authorities, err := f.pair("client." + user)
 	if err != nil {
@@ -43,7 +43,6 @@ func (f Files) Client(user string) (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: authorities, MinVersion: tls.VersionTLS12}, nil
 }
 
-// pair reads a certificate with its key, and those who may have signed the other side's.
 func (f Files) pair(name string) (tls.Certificate, *x509.CertPool, error) {
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(f.data["ca.crt"]) {
@@ -52,8 +51,8 @@ func (f Files) pair(name string) (tls.Certificate, *x509.CertPool, error) {
 	if len(f.data[name+".crt"]) == 0 || len(f.data[name+".key"]) == 0 {
 		return tls.Certificate{}, nil, errors.New("not found")
 	}
-	// checkFilePermissions (pkg/security/certificate_loader.go): a key is its owner's, or also of root's group if that
-	// is the process's own.
+	// As in checkFilePermissions (pkg/security/certificate_loader.go), only the owner may access a key. A root-owned key may also be
+	// readable by the process's primary group.
 	most := int32(0o700)
 	if f.group == f.process {
 		most = 0o740
@@ -65,7 +64,7 @@ func (f Files) pair(name string) (tls.Certificate, *x509.CertPool, error) {
 	return pair, authorities, err
 }
 
-// Accepts says what a node with these files has against a node with others, as a server and as a client; nil: it lets it in.
+// Accepts returns an error unless the peer's node certificate is signed by a CA that this node trusts.
 func (f Files) Accepts(other Files) error {
 	_, authorities, err := f.pair("node")
 	if err != nil {
@@ -87,10 +86,10 @@ func (f Files) Accepts(other Files) error {
 	return err
 }
 
-// handshakeTime is plenty for two ends in one process.
+// handshakeTime is ample for an in-process connection.
 const handshakeTime = 5 * time.Second
 
-// Meet has a client connect to a server under a name, and says what either has against the other.
+// Meet performs an in-memory TLS handshake with host as the server name, and returns the errors of both sides.
 func Meet(client, server *tls.Config, host string) error {
 	near, far := net.Pipe()
 	defer func() { _, _ = near.Close(), far.Close() }()
@@ -103,7 +102,7 @@ func Meet(client, server *tls.Config, host string) error {
 		conn := tls.Server(far, server)
 		err := conn.Handshake()
 		if err == nil {
-			_, err = conn.Write([]byte{1}) // under TLS 1.3 only this tells the client that it was let in
+			_, err = conn.Write([]byte{1}) // In TLS 1.3, the client learns that its certificate was accepted only by reading.
 		}
 		_ = far.Close()
 		answered <- err

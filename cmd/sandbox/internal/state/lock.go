@@ -12,20 +12,19 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// lockPoll is how often a waiting process looks at a lock again: flock(2) has no wait with a
-// deadline.
+// lockPoll is needed because flock(2) cannot wait with a deadline.
 const lockPoll = 100 * time.Millisecond
 
-// Lock takes the sandbox's lock, which `up`, `down`, `stop` and `start` hold, and gives the
-// function that frees it. It waits until ctx ends.
+// Lock acquires the sandbox's lock, which `up`, `down`, `stop` and `start` hold, and returns a function that releases it. It waits until
+// ctx is done.
 func (d Dir) Lock(ctx context.Context) (func(), error) {
 	sum := sha256.Sum256([]byte(d.Path))
 	name := "sandbox-" + hex.EncodeToString(sum[:8]) + ".lock"
 	return LockFile(ctx, filepath.Join(d.locks, name), "another sandbox command on "+d.Name)
 }
 
-// LockFile takes an exclusive lock on the file at path, which is made if need be; waitsFor says
-// in the error who is in the way. The lock goes with the process, however it ends.
+// LockFile takes an exclusive lock on path, creating the file if necessary. Errors describe the current owner as holder. The lock is
+// released when the process exits, even after a crash.
 func LockFile(ctx context.Context, path, waitsFor string) (func(), error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, fmt.Errorf("create the lock directory: %w", err)
@@ -41,8 +40,8 @@ func LockFile(ctx context.Context, path, waitsFor string) (func(), error) {
 	return func() { _ = lock.Unlock() }, nil
 }
 
-// Held tells whether some process holds the lock on the file at path. It looks by a shared lock, so
-// that several who look do not take each other for the holder.
+// Held reports whether any process holds the exclusive lock on path. It probes with a shared lock, so that concurrent callers do not
+// mistake each other for the holder.
 func Held(path string) (bool, error) {
 	if _, err := os.Stat(path); os.IsNotExist(err) {
 		return false, nil

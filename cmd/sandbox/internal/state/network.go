@@ -10,11 +10,11 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
 )
 
-// ErrNetworkInUse is what a claim of AssignNetwork wraps when the machine uses addresses of the block.
+// ErrNetworkInUse is wrapped by the reserve function of AssignNetwork if the machine already uses addresses in the block.
 var ErrNetworkInUse = errors.New("the network is in use")
 
-// runtime fills in what the runtime needs and checks what it allows. With Containers a cluster's zones
-// are dealt over its nodes, and addresses come later, from AssignNetwork.
+// runtime validates the runtime-specific options and copies them into spec. With RuntimeContainers, zones are assigned to nodes
+// round-robin, and AssignNetwork sets the CIDRs later.
 func (r Request) runtime(spec *Spec) error {
 	switch r.Runtime {
 	case "", Simulated:
@@ -60,9 +60,8 @@ func (r Request) runtime(spec *Spec) error {
 	return problems
 }
 
-// AssignNetwork chooses a block of addresses for spec and saves it, so that no two sandboxes under p have
-// the same. claim makes the block visible to others on this machine, or says ErrNetworkInUse; it runs
-// under the lock that all sandboxes of the cache share.
+// AssignNetwork allocates an address block that no other sandbox under p uses, and saves spec. reserve makes the block visible to the
+// rest of the machine, or returns ErrNetworkInUse. It runs under a lock that all sandboxes with the same cache share.
 func (p Paths) AssignNetwork(ctx context.Context, dir Dir, spec *Spec, claim func(addresses.Plan) error) error {
 	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox to finish allocating IP addresses")
 	if err != nil {
@@ -89,7 +88,6 @@ func (p Paths) AssignNetwork(ctx context.Context, dir Dir, spec *Spec, claim fun
 		"`sandbox down`", spec.Name, addresses.Range())
 }
 
-// setNetwork writes the plan's networks into the description.
 func (s *Spec) setNetwork(plan addresses.Plan) {
 	s.Network = plan.Block().String()
 	for i := range s.Clusters {
@@ -99,7 +97,7 @@ func (s *Spec) setNetwork(plan addresses.Plan) {
 	}
 }
 
-// takenNetworks are those of every sandbox under p.
+// takenNetworks returns the address blocks of all sandboxes under p.
 func (p Paths) takenNetworks() (map[string]bool, error) {
 	names, err := p.List()
 	if err != nil {
@@ -111,14 +109,14 @@ func (p Paths) takenNetworks() (map[string]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		if spec, err := dir.Load(); err == nil { // else being made or removed, or broken
+		if spec, err := dir.Load(); err == nil { // Otherwise it is being created or removed, or is corrupt.
 			taken[spec.Network] = true
 		}
 	}
 	return taken, nil
 }
 
-// CheckOutside refuses names of outside places that are no names, or taken by a cluster or its nodes.
+// CheckOutside rejects a name that is invalid, or that conflicts with a cluster or its nodes.
 func (s *Spec) CheckOutside(name string) error {
 	if !validName.MatchString(name) {
 		return fmt.Errorf("client host name %q: use lower-case letters, digits and '-', at most 32 characters", name)

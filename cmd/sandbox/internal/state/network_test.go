@@ -61,7 +61,6 @@ func TestSimulatedSandboxesAreWrittenAsBefore(t *testing.T) {
 	}
 }
 
-// assign makes a sandbox with a network of its own.
 func assign(t *testing.T, paths Paths, name string, inUse map[string]bool) (*Spec, error) {
 	t.Helper()
 	spec, err := Request{Clusters: []RequestedCluster{{Name: "a", Region: "r"}}, Runtime: Containers}.Spec(name, 1, 1)

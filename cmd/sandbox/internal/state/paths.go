@@ -1,5 +1,5 @@
-// Package state is what a sandbox keeps on disk: where things lie, and the description of its
-// clusters, which is written before anything starts so that a crash can always be cleaned up.
+// Package state owns a sandbox's files on disk: the directory layout, the locks, and the spec of its clusters. The spec is saved before
+// any process starts, so that cleanup is always possible after a crash. Start with Dir and Spec.
 package state
 
 import (
@@ -13,7 +13,7 @@ import (
 	"sort"
 )
 
-// Environment variables that move the sandbox's files.
+// Environment variables that override the sandbox's directories.
 const (
 	// EnvCache is the directory of built binaries and lock files.
 	EnvCache = "QUORATE_CACHE"
@@ -21,17 +21,17 @@ const (
 	EnvSandboxes = "QUORATE_SANDBOX_DIR"
 )
 
-// DefaultName is the sandbox that commands mean when none is named.
+// DefaultName is used when a command is run without --name.
 const DefaultName = "default"
 
-// Paths are the roots of everything that the sandbox writes.
+// Paths holds the root directories of all files that the sandbox writes.
 type Paths struct {
 	Cache     string // built binaries and lock files; survives `down`
-	Sandboxes string // one directory per sandbox; `down` removes it
+	Sandboxes string // one directory per sandbox, which `down` removes
 }
 
-// FindPaths reads the roots from the environment: ${QUORATE_CACHE:-${XDG_CACHE_HOME:-~/.cache}/quorate}
-// and ${QUORATE_SANDBOX_DIR:-<cache>/sandbox}. Both come out absolute.
+// FindPaths returns the absolute paths of ${QUORATE_CACHE:-${XDG_CACHE_HOME:-~/.cache}/quorate} and
+// ${QUORATE_SANDBOX_DIR:-<cache>/sandbox}.
 func FindPaths(getenv func(string) string) (Paths, error) {
 	cache := getenv(EnvCache)
 	if cache == "" {
@@ -64,8 +64,8 @@ var (
 	validZone = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 )
 
-// Sandbox gives the directory of the named sandbox. Names are as strict as DNS labels, at most
-// 32 characters, because clusters, nodes and objects carry them.
+// Sandbox returns the directory of the named sandbox. The name must be a DNS label of at most 32 characters, because it is used in
+// clusters, nodes and other objects.
 func (p Paths) Sandbox(name string) (Dir, error) {
 	if !validName.MatchString(name) {
 		return Dir{}, fmt.Errorf("sandbox name %q: use lower-case letters, digits and '-', at most 32 characters", name)
@@ -73,11 +73,11 @@ func (p Paths) Sandbox(name string) (Dir, error) {
 	return Dir{Name: name, Path: filepath.Join(p.Sandboxes, name), locks: p.Locks()}, nil
 }
 
-// Locks is the directory of lock files. They stay when a sandbox goes, since removing a lock file
-// that another process waits for breaks the lock.
+// Locks returns the directory of lock files. They outlive their sandbox, because deleting a lock file that another process waits on
+// breaks mutual exclusion.
 func (p Paths) Locks() string { return filepath.Join(p.Cache, "locks") }
 
-// List names the sandboxes that have a directory, sorted.
+// List returns the sorted names of all sandboxes that have a directory.
 func (p Paths) List() ([]string, error) {
 	entries, err := os.ReadDir(p.Sandboxes)
 	if errors.Is(err, os.ErrNotExist) {
@@ -103,49 +103,48 @@ type Dir struct {
 	locks string
 }
 
-// SpecFile describes the sandbox; it is written first and removed last.
+// SpecFile returns the path of the sandbox's spec, which is written first and removed last.
 func (d Dir) SpecFile() string { return filepath.Join(d.Path, "sandbox.json") }
 
-// Kubeconfig holds one context per cluster, named as the cluster, with credentials embedded.
+// Kubeconfig returns the path of a kubeconfig with embedded credentials and one context per cluster, named after it.
 func (d Dir) Kubeconfig() string { return filepath.Join(d.Path, "kubeconfig") }
 
-// Player is the directory of the player: state, log, pid and lock.
+// Player returns the directory of the simulator's state, log, PID and lock files.
 func (d Dir) Player() string { return filepath.Join(d.Path, "player") }
 
-// PlayerLog is where the player writes what it does.
+// PlayerLog returns the path of the simulator's log.
 func (d Dir) PlayerLog() string { return filepath.Join(d.Player(), "player.log") }
 
-// PlayerState is what the player remembers over restarts: node identities, addresses handed out.
+// PlayerState returns the path of the state that survives simulator restarts, such as node IDs and allocated pod IPs.
 func (d Dir) PlayerState() string { return filepath.Join(d.Player(), "state.json") }
 
-// PlayerPID is the player's process id, valid only while PlayerLock is held.
+// PlayerPID returns the path of the simulator's PID file, which is valid only while the lock is held.
 func (d Dir) PlayerPID() string { return filepath.Join(d.Player(), "pid") }
 
-// PlayerLock is held by the player for as long as it lives.
+// PlayerLock returns the path of the lock that a running simulator holds.
 func (d Dir) PlayerLock() string { return filepath.Join(d.Player(), "lock") }
 
-// Exists tells whether the sandbox has a directory, running or not.
+// Exists reports whether the sandbox's directory exists, whether or not the sandbox is running.
 func (d Dir) Exists() bool {
 	_, err := os.Stat(d.Path)
 	return err == nil
 }
 
-// Tag tells sandboxes apart machine-wide, in the names of network links and cgroups: two of the same
-// name can live in different directories. 8 hexadecimal digits.
+// Tag returns eight hex digits that identify the sandbox in link and cgroup names. The name alone is not unique, because sandboxes can be
+// in different directories.
 func (d Dir) Tag() string {
 	sum := sha256.Sum256([]byte(d.Path))
 	return hex.EncodeToString(sum[:4])
 }
 
-// Place is the directory of a control plane, named as its cluster, or of another place of a sandbox with real
-// containers: configuration, logs, data.
+// Place returns the directory with the configuration, logs and data of an emulated host, or of the named cluster's control plane.
 func (d Dir) Place(name string) string { return filepath.Join(d.Path, "places", name) }
 
-// Credentials is where a cluster keeps its certificates and keys.
+// Credentials returns the directory of a cluster's certificates and keys.
 func (d Dir) Credentials(cluster string) string { return filepath.Join(d.Path, "credentials", cluster) }
 
-// Volumes holds the persistent volumes of a cluster of real containers; all its nodes share them.
+// Volumes returns the directory of a cluster's PVs in the containers runtime. All of its nodes share it.
 func (d Dir) Volumes(cluster string) string { return filepath.Join(d.Path, "volumes", cluster) }
 
-// Images holds the image archives that the nodes import when they start.
+// Images returns the directory of image archives that nodes import at startup.
 func (d Dir) Images() string { return filepath.Join(d.Path, "images") }

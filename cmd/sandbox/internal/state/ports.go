@@ -12,15 +12,15 @@ import (
 	"strconv"
 )
 
-// The range ports are taken from: below those that Linux and macOS hand to outgoing connections, so
-// that a stopped cluster finds its ports free again, and above most well-known services.
+// The port range is above most well-known services. It is below the ephemeral ports of Linux and macOS, so that a stopped cluster's ports
+// are still free when it restarts.
 const (
 	firstPort = 20000
 	lastPort  = 31999
 )
 
-// AssignPorts chooses ports for spec and saves it, so that no two sandboxes under p have a port in
-// common, running or stopped. Sandboxes elsewhere are only avoided if they listen now.
+// AssignPorts allocates ports that no other sandbox under p uses, running or stopped, generates the admin token, and saves spec. The
+// ports of sandboxes elsewhere are avoided only while they are listening.
 func (p Paths) AssignPorts(ctx context.Context, dir Dir, spec *Spec) error {
 	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox to finish allocating ports")
 	if err != nil {
@@ -46,7 +46,7 @@ func (p Paths) AssignPorts(ctx context.Context, dir Dir, spec *Spec) error {
 	return dir.Save(spec)
 }
 
-// takenPorts are those of every sandbox under p.
+// takenPorts returns the ports of all sandboxes under p.
 func (p Paths) takenPorts() (map[int]bool, error) {
 	names, err := p.List()
 	if err != nil {
@@ -60,7 +60,7 @@ func (p Paths) takenPorts() (map[int]bool, error) {
 		}
 		spec, err := dir.Load()
 		if err != nil {
-			continue // being made or removed, or broken: it cannot be started as it is
+			continue // It is being created or removed, or is corrupt, so it cannot be started.
 		}
 		taken[spec.AdminPort] = true
 		for i := range spec.Clusters {
@@ -72,7 +72,7 @@ func (p Paths) takenPorts() (map[int]bool, error) {
 	return taken, nil
 }
 
-// choosePorts fills wanted with free ports, one after another from a random start.
+// choosePorts fills wanted with free ports, scanning sequentially from a random offset.
 func choosePorts(wanted []*int, taken map[int]bool, free func(int) bool) error {
 	const count = lastPort - firstPort + 1
 	start, err := rand.Int(rand.Reader, big.NewInt(count))
@@ -94,7 +94,6 @@ func choosePorts(wanted []*int, taken map[int]bool, free func(int) bool) error {
 	return nil
 }
 
-// portIsFree tries to listen.
 func portIsFree(port int) bool {
 	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	if err != nil {

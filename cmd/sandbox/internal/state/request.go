@@ -10,18 +10,18 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Request is what a user asks `up` for. It is also the form of `--config FILE` (YAML).
+// Request holds the options of `sandbox up`. It is also the schema of the YAML file for --config.
 type Request struct {
 	Clusters     []RequestedCluster `json:"clusters"`
-	Kubernetes   string             `json:"kubernetes,omitempty"` // a version that the sandbox can build; empty is the newest
+	Kubernetes   string             `json:"kubernetes,omitempty"` // a supported version; empty means the newest
 	FeatureGates string             `json:"featureGates,omitempty"`
-	Runtime      string             `json:"runtime,omitempty"`         // Simulated (default) or Containers
-	Nodes        int                `json:"nodes,omitempty"`           // real nodes of each cluster, for Containers; default 1
-	Policies     bool               `json:"networkPolicies,omitempty"` // enforce NetworkPolicies
-	DualStack    bool               `json:"dualStack,omitempty"`       // IPv6 beside IPv4, for Containers
+	Runtime      string             `json:"runtime,omitempty"` // RuntimeSimulated (default) or RuntimeContainers
+	Nodes        int                `json:"nodes,omitempty"`   // per cluster, default 1; containers runtime only
+	Policies     bool               `json:"networkPolicies,omitempty"`
+	DualStack    bool               `json:"dualStack,omitempty"` // containers runtime only
 }
 
-// RequestedCluster is one cluster of a Request. Zones default to <region>-a, -b, …
+// RequestedCluster is one cluster of an UpRequest. Zones default to <region>-a, <region>-b, and so on.
 type RequestedCluster struct {
 	Name         string   `json:"name"`
 	Region       string   `json:"region"`
@@ -29,14 +29,14 @@ type RequestedCluster struct {
 	NodesPerZone int      `json:"nodesPerZone,omitempty"`
 }
 
-// Limits that keep the address plan free of overlaps and a mistyped number harmless.
+// These limits prevent overlapping CIDRs and catch mistyped numbers.
 const (
 	maxClusters     = 32
 	maxZones        = 26
 	maxNodesPerZone = 200
 )
 
-// ReadRequest reads a Request from a YAML file; unknown fields are errors.
+// ReadRequest reads an UpRequest from a YAML file, and rejects unknown fields.
 func ReadRequest(path string) (Request, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -49,7 +49,7 @@ func ReadRequest(path string) (Request, error) {
 	return request, nil
 }
 
-// ParseCluster reads the form NAME=REGION or NAME=REGION:ZONE,ZONE,…
+// ParseCluster parses NAME=REGION or NAME=REGION:ZONE,ZONE,…
 func ParseCluster(text string) (RequestedCluster, error) {
 	name, place, ok := strings.Cut(text, "=")
 	region, zones, hasZones := strings.Cut(place, ":")
@@ -63,9 +63,8 @@ func ParseCluster(text string) (RequestedCluster, error) {
 	return cluster, nil
 }
 
-// Spec turns a request into a sandbox of that name, without ports. Each cluster gets networks of its
-// own: pods 10.(64+i).0.0/16, services 10.(128+i).0.0/16, nodes 10.(192+i).0.0/16.
-// All problems are reported at once.
+// Spec converts the request to the spec of the named sandbox, without ports, and reports all validation errors at once. Cluster i gets
+// the CIDRs 10.(64+i).0.0/16 for pods, 10.(128+i).0.0/16 for Services and 10.(192+i).0.0/16 for nodes.
 func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, error) {
 	spec := &Spec{Name: name, Kubernetes: r.Kubernetes, FeatureGates: r.FeatureGates}
 	var problems error
@@ -91,7 +90,7 @@ func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, err
 	return spec, problems
 }
 
-// cluster fills in what was not asked for and checks the rest; i is its place in the address plan.
+// cluster returns the cluster with defaults applied. Its index i determines its CIDRs.
 func (c RequestedCluster) cluster(i, zonesPerRegion, nodesPerZone int) (Cluster, error) {
 	if !validName.MatchString(c.Name) || !validName.MatchString(c.Region) {
 		return Cluster{}, fmt.Errorf("cluster %q in region %q: names must consist of lower-case letters, digits and '-', at most 32 "+
@@ -124,7 +123,7 @@ func (c RequestedCluster) cluster(i, zonesPerRegion, nodesPerZone int) (Cluster,
 	}, nil
 }
 
-// network is the sandbox's n-th /16.
+// network returns 10.n.0.0/16.
 func network(n int) string {
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(n), 0, 0}), 16).String()
 }

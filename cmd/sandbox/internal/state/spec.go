@@ -9,55 +9,55 @@ import (
 	"slices"
 )
 
-// FormatVersion is that of what the commands print and of the player's memory.
+// FormatVersion is the version of the commands' JSON output and of the simulator's state file.
 const FormatVersion = "1.0"
 
-// specVersion is that of sandbox.json. A sandbox of another one has other processes and files.
+// specVersion is the version of sandbox.json. A sandbox with another version has different processes and files.
 const specVersion = "2.0"
 
-// Provisioner is the name by which the storage classes of a sandbox ask the player for volumes.
+// Provisioner identifies the simulator as the provisioner in the sandbox's StorageClasses.
 const Provisioner = "sandbox.quorate.dev/volume"
 
-// NodeAddress is the annotation of the nodes that the player plays: the address that the node has inside its cluster.
+// NodeAddress marks a simulated node and holds its InternalIP.
 const NodeAddress = "sandbox.quorate.dev/internal-ip"
 
-// Spec describes a sandbox: what `up` was asked for, and what it chose (ports, networks).
+// Spec describes a sandbox: the options of `up`, and the ports and networks that it allocated.
 type Spec struct {
 	FormatVersion string    `json:"format_version"`
 	Name          string    `json:"name"`
-	Kubernetes    string    `json:"kubernetes,omitempty"`    // an older version, such as v1.35.3; empty is the newest
-	FeatureGates  string    `json:"feature_gates,omitempty"` // Kubernetes' own syntax: Name=bool,…
-	Binaries      string    `json:"binaries"`                // directory of what it was made with
-	Light         bool      `json:"light,omitempty"`         // fewer controllers are enough
-	Policies      bool      `json:"policies,omitempty"`      // NetworkPolicies are enforced
-	Quorate       string    `json:"quorate,omitempty"`       // the program that name servers in pods run
-	AdminPort     int       `json:"admin_port"`              // the player's, for `sandbox db`
-	AdminToken    string    `json:"admin_token"`             // what a caller of AdminPort must show
+	Kubernetes    string    `json:"kubernetes,omitempty"`    // an older version, such as v1.35.3; empty means the newest
+	FeatureGates  string    `json:"feature_gates,omitempty"` // Name=bool,…
+	Binaries      string    `json:"binaries"`                // the binaries with which the sandbox was created
+	Light         bool      `json:"light,omitempty"`
+	Policies      bool      `json:"policies,omitempty"`
+	Quorate       string    `json:"quorate,omitempty"` // runs the in-cluster DNS servers
+	AdminPort     int       `json:"admin_port"`        // the simulator's port for `sandbox db`
+	AdminToken    string    `json:"admin_token"`       // authenticates requests to AdminPort
 	Clusters      []Cluster `json:"clusters"`
 
-	// What follows is for the runtime Containers alone.
-	Runtime    string      `json:"runtime,omitempty"`    // empty is Simulated
-	Nodes      int         `json:"nodes,omitempty"`      // real nodes of each cluster
-	DualStack  bool        `json:"dual_stack,omitempty"` // pods and services have IPv6 addresses too
-	Network    string      `json:"network,omitempty"`    // the block of package addresses that the sandbox has
-	Outside    []string    `json:"outside,omitempty"`    // places of clients, in the order of their addresses
-	Partitions []Partition `json:"partitions,omitempty"` // in force now
+	// The remaining fields apply only to RuntimeContainers.
+	Runtime    string      `json:"runtime,omitempty"` // empty means RuntimeSimulated
+	Nodes      int         `json:"nodes,omitempty"`   // per cluster
+	DualStack  bool        `json:"dual_stack,omitempty"`
+	Network    string      `json:"network,omitempty"`    // the sandbox's address block; see package addresses
+	Outside    []string    `json:"outside,omitempty"`    // in address order
+	Partitions []Partition `json:"partitions,omitempty"` // currently active
 }
 
-// Runtimes of a sandbox.
+// The supported runtimes.
 const (
-	Simulated  = "simulated"  // played nodes
-	Containers = "containers" // real kubelets and containers, in namespaces of this machine
+	Simulated  = "simulated"  // simulated nodes
+	Containers = "containers" // real kubelets and containers in Linux namespaces
 )
 
-// Partition keeps two sides apart; each is a cluster or an outside place.
+// Partition blocks traffic between two sides, each a cluster or a client host.
 type Partition struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
-	OneWay bool   `json:"one_way,omitempty"` // From cannot open connections to To, To still can to From
+	OneWay bool   `json:"one_way,omitempty"` // blocks only new connections from From to To
 }
 
-// Is tells whether the partition is between these two, in either order.
+// Is reports whether the partition separates a and b, in either order.
 func (p Partition) Is(a, b string) bool {
 	return (p.From == a && p.To == b) || (p.From == b && p.To == a)
 }
@@ -70,26 +70,25 @@ type Cluster struct {
 	NodesPerZone int      `json:"nodes_per_zone"`
 	PodCIDR      string   `json:"pod_cidr"`
 	ServiceCIDR  string   `json:"service_cidr"`
-	NodeCIDR     string   `json:"node_cidr"` // InternalIPs of nodes; nothing answers there
+	NodeCIDR     string   `json:"node_cidr"` // the nodes' InternalIPs, which are not reachable for simulated nodes
 	Ports        Ports    `json:"ports"`
 }
 
-// Ports are the loopback ports of one cluster.
+// Ports holds the loopback ports of one cluster.
 type Ports struct {
 	APIServer         int `json:"api_server"`
 	Etcd              int `json:"etcd"`
 	EtcdPeer          int `json:"etcd_peer"`
 	ControllerManager int `json:"controller_manager"`
 	Scheduler         int `json:"scheduler"`
-	Kubelet           int `json:"kubelet"` // where the player answers exec and logs for the nodes
+	Kubelet           int `json:"kubelet"` // the simulator's kubelet API for all nodes
 }
 
-// all lists the ports for choosing and comparing.
 func (p *Ports) all() []*int {
 	return []*int{&p.APIServer, &p.Etcd, &p.EtcdPeer, &p.ControllerManager, &p.Scheduler, &p.Kubelet}
 }
 
-// Cluster finds a cluster by name; the error names those that exist.
+// Cluster returns the named cluster, or an error that lists the existing ones.
 func (s *Spec) Cluster(name string) (Cluster, error) {
 	var known []string
 	for _, cluster := range s.Clusters {
@@ -101,7 +100,8 @@ func (s *Spec) Cluster(name string) (Cluster, error) {
 	return Cluster{}, fmt.Errorf("sandbox %s has no cluster %q; available: %v", s.Name, name, known)
 }
 
-// SameShape tells whether both describe the same clusters, whatever ports they got.
+// SameShape reports whether both specs have the same clusters and options. It ignores allocated ports and networks, the binaries,
+// LightControlPlane, client hosts and partitions.
 func (s *Spec) SameShape(other *Spec) bool {
 	return s.Kubernetes == other.Kubernetes && s.FeatureGates == other.FeatureGates && s.Runtime == other.Runtime &&
 		s.Nodes == other.Nodes && s.Quorate == other.Quorate &&
@@ -111,7 +111,7 @@ func (s *Spec) SameShape(other *Spec) bool {
 		})
 }
 
-// Load reads the description; a sandbox that is not there is an error that wraps os.ErrNotExist.
+// Load reads the sandbox's spec. If the sandbox does not exist, the error wraps os.ErrNotExist.
 func (d Dir) Load() (*Spec, error) {
 	data, err := os.ReadFile(d.SpecFile())
 	if errors.Is(err, os.ErrNotExist) {
@@ -131,7 +131,7 @@ func (d Dir) Load() (*Spec, error) {
 	return spec, nil
 }
 
-// Save writes the description so that a crash leaves the old or the new one, never half of one.
+// Save writes the sandbox's spec atomically.
 func (d Dir) Save(spec *Spec) error {
 	spec.FormatVersion = specVersion
 	data, err := json.MarshalIndent(spec, "", "  ")
@@ -141,7 +141,7 @@ func (d Dir) Save(spec *Spec) error {
 	return WriteFile(d.SpecFile(), append(data, '\n'))
 }
 
-// WriteFile replaces the file at path atomically, readable by its owner only.
+// WriteFile replaces the file at path atomically, with mode 0600.
 func WriteFile(path string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("create %s: %w", filepath.Dir(path), err)

@@ -1,6 +1,6 @@
-// Package witness is a client that writes to etcd and reads back all the time, and tells afterwards
-// what it saw: acknowledged writes that were lost, the longest time without an acknowledged one,
-// errors. It goes by names alone, as an application would.
+// Package writecheck implements `sandbox witness`, a client that continuously writes to etcd and reads the writes back. From its log, it
+// reports lost writes, errors and the longest gap between acknowledged writes. Like an application, it connects only by DNS name. Start
+// with Checker.Run and Analyze.
 package witness
 
 import (
@@ -11,32 +11,32 @@ import (
 	"time"
 )
 
-// Operations of an entry.
+// The operations in a log.
 const (
-	OpWrite = "write" // of a key of its own
-	OpRead  = "read"  // linearizable, of the last acknowledged write
-	OpFind  = "find"  // at the end, of every key there is
-	OpMark  = "mark"  // nothing was asked: a phase begins
+	OpWrite = "write" // writes a new key
+	OpRead  = "read"  // reads the last acknowledged write, linearizably
+	OpFind  = "find"  // lists all keys at the end of the run
+	OpMark  = "mark"  // starts a phase; not an etcd request
 )
 
-// Entry is one operation and how it ended; a log has one JSON object a line.
+// Entry is one operation and its result. A log has one JSON object per line.
 type Entry struct {
-	At       time.Time `json:"at"` // when the answer came
+	At       time.Time `json:"at"` // when the operation completed
 	Op       string    `json:"op"`
-	N        int       `json:"n"`                  // the number written or read
-	Took     float64   `json:"took_ms"`            // milliseconds
-	Endpoint string    `json:"endpoint,omitempty"` // who was asked
-	Found    []int     `json:"found,omitempty"`    // find: all numbers, ascending
-	Missing  bool      `json:"missing,omitempty"`  // read: the acknowledged write is not there
-	Phase    string    `json:"phase,omitempty"`    // mark: its name
-	Error    string    `json:"error,omitempty"`    // why there was no answer; a write may have happened all the same
+	N        int       `json:"n"` // the sequence number written or read
+	Took     float64   `json:"took_ms"`
+	Endpoint string    `json:"endpoint,omitempty"`
+	Found    []int     `json:"found,omitempty"`   // OpReadAll: all sequence numbers, ascending
+	Missing  bool      `json:"missing,omitempty"` // OpRead: the acknowledged write was not found
+	Phase    string    `json:"phase,omitempty"`   // OpMarkPhase: the name of the phase
+	Error    string    `json:"error,omitempty"`   // a failed write may still have been committed
 }
 
-// Mark notes in a log that a phase begins; a witness may be writing to the same log.
+// Mark logs the start of a phase. A Checker may write to the same log concurrently.
 func Mark(log io.Writer, at time.Time, phase string) error {
 	line, err := json.Marshal(Entry{At: at, Op: OpMark, Phase: phase})
 	if err == nil {
-		_, err = log.Write(append(line, '\n')) // one write: lines of several writers do not mix
+		_, err = log.Write(append(line, '\n')) // A single write keeps concurrent lines from interleaving.
 	}
 	if err != nil {
 		return fmt.Errorf("mark phase %s in the witness's log: %w", phase, err)
@@ -44,7 +44,7 @@ func Mark(log io.Writer, at time.Time, phase string) error {
 	return nil
 }
 
-// ReadLog decodes a log. A last line that was cut short is dropped.
+// ReadLog decodes a log, ignoring a truncated last line.
 func ReadLog(from io.Reader) ([]Entry, error) {
 	var entries []Entry
 	lines := bufio.NewReader(from)

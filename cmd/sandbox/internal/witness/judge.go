@@ -5,28 +5,28 @@ import (
 	"time"
 )
 
-// Verdict is what a log says about a span of time.
+// Verdict summarizes a time range of a log.
 type Verdict struct {
 	Acknowledged int           `json:"acknowledged"`   // writes
-	Failed       int           `json:"failed"`         // writes without an answer in time, or refused
-	FailedReads  int           `json:"failed_reads"`   // reads without an answer in time, or refused
+	Failed       int           `json:"failed"`         // writes that timed out or were rejected
+	FailedReads  int           `json:"failed_reads"`   // reads that timed out or were rejected
 	Lost         []int         `json:"lost"`           // acknowledged writes that a later read did not find
-	LongestGap   time.Duration `json:"longest_gap_ns"` // between two acknowledged writes, or to an end of the span
-	GapAt        time.Time     `json:"gap_at"`         // when the longest gap began
-	Checked      bool          `json:"checked"`        // every key was read back after the last write
+	LongestGap   time.Duration `json:"longest_gap_ns"` // between two acknowledged writes, or to either end of the range
+	GapAt        time.Time     `json:"gap_at"`
+	Checked      bool          `json:"checked"` // all keys were read back after the last write
 }
 
-// Phase is what a log says about the time from one mark to the next.
+// Phase summarizes the log from one phase mark to the next.
 type Phase struct {
 	Name string `json:"name"`
 	Verdict
 }
 
-// Phases judges each marked span of a log, in its order. What was lost is told for writes of the span.
+// Phases returns a report for each phase, in order. A lost write is attributed to the phase in which it was written.
 func Phases(entries []Entry) []Phase {
 	var phases []Phase
 	var from time.Time
-	written := map[int]int{} // number → index of its phase
+	written := map[int]int{} // sequence number → phase index
 	for _, entry := range entries {
 		switch {
 		case entry.Op == OpMark:
@@ -48,8 +48,7 @@ func Phases(entries []Entry) []Phase {
 	return phases
 }
 
-// endOf is when a phase ends: at the next mark, or with the last write, since what is read back at the
-// end is no gap.
+// endOf returns the time of the next phase mark, or else of the last write, so that the final read does not count as a gap.
 func endOf(entries []Entry) time.Time {
 	var last time.Time
 	for _, entry := range entries {
@@ -63,8 +62,8 @@ func endOf(entries []Entry) time.Time {
 	return last
 }
 
-// Judge reads the entries from one instant to another; zero instants mean the log's ends. Lost writes
-// are those of the whole log, since a loss shows later than it happens.
+// Judge summarizes the entries between from and to; a zero time leaves that end unbounded. Lost writes always cover the whole log,
+// because a loss is detected after it happens.
 func Judge(entries []Entry, from, to time.Time) Verdict {
 	verdict := Verdict{Lost: lost(entries), Checked: checked(entries)}
 	var last time.Time
@@ -107,7 +106,7 @@ func (v *Verdict) gap(from, to time.Time) {
 	}
 }
 
-// lost are acknowledged writes that a linearizable read after them did not find.
+// lost returns the acknowledged writes that a later linearizable read did not find.
 func lost(entries []Entry) []int {
 	missing := map[int]bool{}
 	var acknowledged []int
@@ -134,7 +133,7 @@ func lost(entries []Entry) []int {
 	return all
 }
 
-// checked tells whether the log ends with a look at every key.
+// checked reports whether all keys were read successfully after the last write.
 func checked(entries []Entry) bool {
 	for _, entry := range slices.Backward(entries) {
 		switch {

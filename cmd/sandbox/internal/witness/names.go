@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Answer is what a name resolved to from At on.
+// Answer records that a name resolves to new addresses as of At.
 type Answer struct {
 	At        time.Time `json:"at"`
 	Name      string    `json:"name"`
 	Addresses []string  `json:"addresses"`
 }
 
-// Resolver asks the name server at address (host:port), or those of /etc/resolv.conf where it is empty.
+// Resolver returns a resolver for the DNS server at address (host:port), or for those in /etc/resolv.conf if address is empty.
 func Resolver(address string) *net.Resolver {
 	if address == "" {
 		return &net.Resolver{PreferGo: true}
@@ -28,9 +28,8 @@ func Resolver(address string) *net.Resolver {
 	}}
 }
 
-// FollowNames asks for the IPv4 addresses of every name, every so often, until ctx ends, and writes an
-// Answer a line whenever one changes. A name that does not exist has no addresses; a question that is
-// not answered changes nothing.
+// FollowNames resolves the IPv4 addresses of each name at every interval until ctx is done, and writes each DNSChange as a JSON line. A
+// name that does not exist has no addresses; failed lookups are ignored.
 func FollowNames(
 	ctx context.Context, resolver *net.Resolver, names []string, every time.Duration, now func() time.Time, out io.Writer,
 ) error {
@@ -57,7 +56,6 @@ func FollowNames(
 	}
 }
 
-// questionTimeout bounds one question.
 const questionTimeout = time.Second
 
 func addresses(ctx context.Context, resolver *net.Resolver, name string) ([]string, error) {

@@ -20,34 +20,31 @@ import (
 )
 
 const (
-	// prefix is before the keys that a witness writes.
 	prefix = "/quorate/witness/"
-	// answerTimeout bounds one operation at one member; then the next is asked.
+	// answerTimeout limits one request to one member, after which the next member is used.
 	answerTimeout = time.Second
-	// readEvery is after how many writes the last one is read back.
-	readEvery = 5
-	// findTimeout bounds the look at every key at the end, with all its tries.
+	readEvery     = 5
+	// findTimeout limits the final read of all keys, including retries.
 	findTimeout = 30 * time.Second
 )
 
-// Witness writes and reads through the members of one etcd, one at a time: it stays with a member while
-// that answers and asks the next one otherwise.
+// Witness writes to and reads from an etcd cluster. It uses one member until a request fails, then switches to the next.
 type Witness struct {
-	Endpoints []string      // URLs by name, such as http://etcd-0.eu1.etcd.example.com:2379
-	Pause     time.Duration // between two writes
-	Log       io.Writer     // one Entry a line
+	Endpoints []string // URLs with DNS names, such as http://etcd-0.eu1.etcd.example.com:2379
+	Pause     time.Duration
+	Log       io.Writer // receives one LogEntry per line
 	Now       func() time.Time
-	// Certificates is the directory of ca.crt, client.witness.crt and client.witness.key; empty: the members want none.
+	// Certificates contains ca.crt, client.witness.crt and client.witness.key. If it is empty, TLS is not used.
 	Certificates string
 
 	members []*clientv3.Client
 	current int
 	number  int
-	acked   int // the last acknowledged number, 0 before the first
+	acked   int // 0 before the first acknowledged write
 }
 
-// Run writes until ctx ends, then reads every key back. It fails only where it cannot work at all: what
-// the database does wrong is in the log.
+// Run writes until ctx is done, then reads all keys back. It returns an error only if the check itself cannot run; database errors are
+// recorded in the log.
 func (w *Witness) Run(ctx context.Context) (err error) {
 	if len(w.Endpoints) == 0 {
 		return errors.New("no etcd endpoints specified: use --endpoints")
@@ -80,7 +77,7 @@ func (w *Witness) Run(ctx context.Context) (err error) {
 	return w.find(context.WithoutCancel(ctx))
 }
 
-// security is how the members know the witness, and it knows them.
+// security returns the mutual TLS configuration, or nil if CertDir is empty.
 func (w *Witness) security() (*tls.Config, error) {
 	if w.Certificates == "" {
 		return nil, nil
@@ -99,7 +96,7 @@ func (w *Witness) security() (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: authorities, MinVersion: tls.VersionTLS12}, nil
 }
 
-// round writes the next number and now and then reads the last acknowledged one.
+// round writes the next sequence number, and periodically reads back the last acknowledged one.
 func (w *Witness) round(ctx context.Context) error {
 	w.number++
 	n := w.number
@@ -119,8 +116,8 @@ func (w *Witness) round(ctx context.Context) error {
 	})
 }
 
-// try does one operation at the current member, logs it, and turns to the next member if it failed.
-// Only a log that cannot be written is an error.
+// try runs one operation on the current member and logs it. After a failure, it switches to the next member. It returns an error only if
+// the log cannot be written.
 func (w *Witness) try(ctx context.Context, op string, n int, do func(context.Context, *clientv3.Client, *Entry) error) error {
 	entry := Entry{Op: op, N: n, Endpoint: w.Endpoints[w.current]}
 	started := w.Now()
@@ -128,7 +125,7 @@ func (w *Witness) try(ctx context.Context, op string, n int, do func(context.Con
 	err := do(bounded, w.members[w.current], &entry)
 	cancel()
 	if err != nil && ctx.Err() != nil {
-		return nil // ended by us: it says nothing about the database
+		return nil // Cancelled by the caller, so not a database failure.
 	}
 	entry.At = w.Now()
 	entry.Took = float64(entry.At.Sub(started).Microseconds()) / 1000
@@ -142,7 +139,7 @@ func (w *Witness) try(ctx context.Context, op string, n int, do func(context.Con
 	return w.log(entry)
 }
 
-// find reads every key, from whichever member answers.
+// find reads all keys from the first member that responds.
 func (w *Witness) find(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
@@ -192,5 +189,5 @@ func (w *Witness) close() error {
 	return errors.Join(failures...)
 }
 
-// key sorts by number.
+// key zero-pads n, so that keys sort numerically.
 func key(n int) string { return fmt.Sprintf("%s%09d", prefix, n) }
